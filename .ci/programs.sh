@@ -54,6 +54,7 @@ needs_of() { # needs_of SUITE: in the order of their installation
     torch | tensorflow) echo "$1" ;;
     pytorch | agreement* | friends) echo torch transformers ;;
     families) echo torch transformers llama ;;
+    templates) echo torch transformers llama ollama ;;
     reference) echo torch transformers llama ollama tensorflow ;;
     llama.cpp) echo node llama ;;
     manual) echo node torch ollama archive ;;
@@ -78,7 +79,9 @@ run_mocha() ( # run_mocha SUITE OPTION...: in a subshell, so that a suite sees o
     esac
   done
   # These call Python themselves, and their peers must not find it.
-  case $1 in agreement* | families | reference | friends) unset SKEIN_PYTHON ;; esac
+  case $1 in agreement* | families | templates | reference | friends) unset SKEIN_PYTHON ;; esac
+  # The published chat templates, which are not part of the project.
+  [ -d "${SKEIN_FAMILIES:=$PWD/../shared/trials/families}" ] && export SKEIN_FAMILIES
   # Idle threads of PyTorch and llama.cpp would spin, at the cost of the other lanes.
   export OMP_WAIT_POLICY=PASSIVE
   echo "$1 on Node $(node --version)"

@@ -2,13 +2,13 @@
 
 import { createInterface } from 'node:readline'
 import { chatmlFor } from '../data/chat/chatml.js'
-import type { Message } from '../data/chat/conversation.js'
+import { type Message, opening } from '../data/chat/conversation.js'
 import { endTokensOf } from '../data/chat/end-tokens.js'
 import { type ChatTemplate, templateOf } from '../data/chat/template.js'
 import type { GenerationRequest, Trainer } from '../protocol/ports/trainer.js'
 import { cleanLines } from '../views/format/format.js'
 import type { Io } from './io.js'
-import { TextStream } from './output/text-stream.js'
+import { AnswerStream } from './output/text-stream.js'
 import type { TrainedModel } from './trained-model.js'
 
 export interface Conversation {
@@ -27,7 +27,7 @@ export async function chat(io: Io, conversation: Conversation, question?: string
   const template = templateOf(trained.template ?? chatmlFor(trained.tokenizer))
   if (trained.template === null)
     io.stderr.write('This model was not trained on conversations, so its answers will make little sense.\n')
-  const messages: Message[] = system === undefined ? [] : [{ role: 'system', content: system }]
+  const messages = opening(system ?? trained.origin?.data?.chats?.system)
   const answer = async (text: string) => {
     messages.push({ role: 'user', content: text })
     messages.push({ role: 'assistant', content: await printAnswer(io, conversation, template, messages) })
@@ -60,13 +60,11 @@ async function printAnswer(
   const { tokenizer, theta } = trained
   const prompt = promptFor(conversation, template, messages)
   const endings = endTokensOf(template, tokenizer)
-  const stream = new TextStream(tokenizer)
+  const stream = new AnswerStream(tokenizer)
   let answer = ''
   const show = (text: string) => {
-    // Models often begin with a space or an empty line.
-    const shown = answer === '' ? text.trimStart() : text
-    answer += shown
-    io.stdout.write(cleanLines(shown))
+    answer += text
+    io.stdout.write(cleanLines(text))
   }
   await trainer.generate(theta, { ...order, prompt, endings }, (token) => show(stream.add(token)))
   show(stream.end())

@@ -40,6 +40,7 @@ import type { ModelChoice } from '../protocol/swarmfile/model-schema.js'
 import { group } from '../protocol/swarmfile/unvalidated.js'
 import { openTrainer } from '../training/engine/threads/thread-trainer.js'
 import { architectureOf, type DataShape } from '../training/model/kinds.js'
+import { ollamaNameError } from './ollama-names.js'
 import { deviceOf, type EngineOptions } from './run-options.js'
 
 /** All that is known without reading the weights. */
@@ -259,10 +260,13 @@ export function setupToRead(
 
 async function checkpointPath(place: string, choice?: CheckpointChoice): Promise<ChosenCheckpoint> {
   if (!existsSync(place))
-    throw new UserError(
-      'storage',
-      `the run folder ${place} does not exist`,
-      'give the folder that the run printed when it ended, as in runs/trio',
+    throw (
+      ollamaNameError(place) ??
+      new UserError(
+        'storage',
+        `the run folder ${place} does not exist`,
+        'give the folder that the run printed when it ended, as in runs/trio',
+      )
     )
   if (!statSync(place).isDirectory()) return { path: place, note: null }
   const chosen = await chooseCheckpoint(runPaths(place).checkpoints, choice)

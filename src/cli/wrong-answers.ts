@@ -5,6 +5,7 @@ import { dirname } from 'node:path'
 import { UserError } from '../base/user-error.js'
 import { chatmlFor } from '../data/chat/chatml.js'
 import { endTokensOf } from '../data/chat/end-tokens.js'
+import { shownAnswer } from '../data/chat/reasoning.js'
 import { templateOf } from '../data/chat/template.js'
 import { answerTo, withoutEnding } from '../peer/checkpoints/questions.js'
 import { askedIn, frameOf } from '../peer/pretrained/chat-frame.js'
@@ -39,7 +40,7 @@ export async function writeWrongAnswers(
   for (const [index, { prompt, expected }] of wrong.entries()) {
     const question = {
       question: askedIn(tokenizer.decode(prompt), frame),
-      expected: tokenizer.decode(withoutEnding([...expected], endings)).trim(),
+      expected: shownAnswer(tokenizer.decode(withoutEnding([...expected], endings))).trim(),
       prompt: [...prompt],
       length: expected.length + SPARE_TOKENS,
       endings,

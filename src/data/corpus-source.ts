@@ -84,6 +84,7 @@ export async function corpusSource(
       documentsOf(file, {
         ...reading,
         template: reading.template ?? usual,
+        checksExport: reading.template !== undefined && !layout.isForEvaluation,
         rules,
         tokenizer,
         pair,

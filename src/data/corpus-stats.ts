@@ -9,6 +9,7 @@ import type {
   UnusedPart,
 } from '../protocol/ports/corpus-summary.js'
 import type { DataLayout } from '../protocol/swarmfile/data-layout.js'
+import { ChatStats } from './chat/chat-stats.js'
 import { UnusableConversation, type Unused } from './chat/conversation.js'
 import { quoted } from './chat/values.js'
 import { asOptions } from './formats/pairs.js'
@@ -34,7 +35,7 @@ export class CorpusStats {
   readonly #unused = new Map<string, UnusedPart>()
   readonly #noise = new Map<string, Noise>()
   readonly #skipped = new Map<string, LeftOut>()
-  readonly #warnings = new Set<string>()
+  readonly #warnings = new Map<string, string>()
   #special: { readonly token: string; readonly count: number } | null = null
 
   /**
@@ -52,6 +53,8 @@ export class CorpusStats {
   blank = 0
   /** How often the chat template has been stopped. */
   overLimit = 0
+
+  readonly chats = new ChatStats()
 
   /** Columns that look like inputs and labels, in a table that is read as plain text. */
   suggested: ColumnPair | undefined
@@ -101,10 +104,10 @@ export class CorpusStats {
     return [...this.#skipped.values()]
   }
 
-  /** Each warning is kept once. */
-  warn(warning: string): void {
-    this.#warnings.add(warning)
-    this.whole?.warn(warning)
+  /** Only the first warning on a topic is kept. */
+  warn(warning: string, topic = warning): void {
+    if (!this.#warnings.has(topic)) this.#warnings.set(topic, warning)
+    this.whole?.warn(warning, topic)
   }
 
   /** Counts a conversation whose messages contain a special token. */
@@ -136,7 +139,7 @@ export class CorpusStats {
     const { suggested } = this
     const column = this.asked.column ?? this.asked.answerColumn
     return [
-      ...this.#warnings,
+      ...this.#warnings.values(),
       ...(suggested === undefined
         ? []
         : [

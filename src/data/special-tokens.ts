@@ -1,4 +1,7 @@
 // The tokens to which a model gives a role: those that begin, end and pad its texts.
+
+import * as z from 'zod'
+import { memoized } from '../base/memoized.js'
 import { type TokenArray, tokensFrom } from '../base/tokens.js'
 import type { SpecialTokens } from '../protocol/swarmfile/data-schema.js'
 import { dataError } from './data-error.js'
@@ -42,3 +45,14 @@ export function singleToken(tokenizer: Tokenizer, text: string): number | null {
   const tokens = tokenizer.encode(text, true)
   return tokens.length === 1 ? tokens[0] : null
 }
+
+const addedSchema = z.object({
+  added_tokens: z.array(z.object({ id: z.number(), content: z.string(), special: z.boolean().nullish() })),
+})
+
+/** The tokens that were added to the vocabulary, except for runs of whitespace. */
+export const addedTokensOf = memoized((tokenizer: Tokenizer) =>
+  (addedSchema.safeParse(JSON.parse(tokenizer.json())).data?.added_tokens ?? []).filter(({ content }) =>
+    /[^\s▁]/.test(content),
+  ),
+)

@@ -61,7 +61,7 @@ export function summarize(corpus: Corpus, tokenizer: Tokenizer, split: Split, fi
     ...(split.validationFiles && { validationFiles: split.validationFiles }),
     example,
     warnings: [
-      ...textWarnings(text),
+      ...textWarnings(found.chats.sample === '' ? text : Buffer.from(found.chats.sample)),
       ...overlapWarnings(split),
       ...unknownTokenWarnings(unknown),
       ...found.warnings,
@@ -96,7 +96,7 @@ const exampleText = (tokenizer: Tokenizer, tokens: TokenArray): string =>
 
 /** @param read tokens that have already been read */
 function factsOf(
-  { files, documents, account, suggested }: CorpusStats,
+  { files, documents, account, suggested, chats }: CorpusStats,
   { train, heldOut }: Split,
   unknown: number,
   read: Tokens,
@@ -115,6 +115,7 @@ function factsOf(
     files: [...ways].map(([as, count]) => ({ as, count })).sort((a, b) => b.count - a.count),
     ...{ documents, ...account, unknown, trainTokens: train.length, heldOutTokens: heldOut.length },
     ...(suggested && { suggested }),
+    ...(chats.facts && { chats: chats.facts }),
     ...(learned < 1 && { learned }),
   }
 }

@@ -11,7 +11,7 @@ import {
 import { isMarkedAt, type Span, spansOf } from './chat/loss-mask.js'
 import { plainTokens } from './special-tokens.js'
 import type { CollectedText, Range, Text } from './text-builder.js'
-import { needsWide, type Tokenizer } from './tokenizer.js'
+import { asText, BOUNDARY, needsWide, type Tokenizer, tokensAfter } from './tokenizer.js'
 
 export const fullRange = ({ text }: Pick<CollectedText, 'text'>): Range => ({ begin: 0, end: text.length })
 
@@ -46,8 +46,8 @@ export async function* tokensOf(
     let continues = isCut
     const isPlain = isApart && !isMarkedAt(text, begin)
     let starts = isApart
-    for (const { piece, isLearned } of learnedPieces(text, begin, end, isMarked && !isPlain)) {
-      const tokens = encoded(tokenizer, piece, { isWide, isLearned, continues })
+    for (const { piece, ...part } of learnedPieces(text, begin, end, isMarked && !isPlain)) {
+      const tokens = encoded(tokenizer, piece, { ...part, isWide, continues })
       yield starts ? withStartMark(tokens) : tokens
       // Each piece of a long text counts as a document, so that it can belong to another shard.
       starts = isPlain
@@ -71,32 +71,41 @@ export function withStartMark(tokens: TokenArray): TokenArray {
   return marked
 }
 
-/** Pieces of a text, each marked as learned or not. */
+/** Pieces of a text, each marked as learned or not. Those of a conversation come with the piece before them. */
 export function* learnedPieces(text: Text, begin: number, end: number, isMarked: boolean) {
   const spans: Iterable<Span> = isMarked ? spansOf(text, begin, end) : [{ begin, end, isLearned: true }]
+  let before: Uint8Array | undefined
   for (const span of spans)
-    for (const piece of piecesOf(text, span.begin, span.end)) yield { piece, isLearned: span.isLearned }
+    for (const piece of piecesOf(text, span.begin, span.end)) {
+      yield { piece, isLearned: span.isLearned, before }
+      if (isMarked) before = piece
+    }
 }
 
 interface Coding {
   readonly isWide: boolean
   readonly isLearned: boolean
   readonly continues: boolean
+  readonly before?: Uint8Array
 }
 
 /** Tokens that are not learned are stored as negative numbers (model/operations/targets.ts). */
 function encoded(
   tokenizer: Tokenizer,
   piece: Uint8Array,
-  { isWide, isLearned, continues }: Coding,
+  { isWide, isLearned, continues, before }: Coding,
 ): TokenArray {
+  const inContext =
+    before === undefined || tokenizer.encodesPartsAlone
+      ? null
+      : tokensAfter(tokenizer, asText(before.subarray(-BOUNDARY)), asText(piece))
   if (!isLearned) {
-    const masked = new Int32Array(tokenizer.encode(piece, continues))
+    const masked = new Int32Array(inContext ?? tokenizer.encode(piece, continues))
     for (let at = 0; at < masked.length; at++) masked[at] = -1 - masked[at]
     return masked
   }
   // A conversation begins with a part that is not learned, so it never gets BOS here.
-  const tokens = plainTokens(tokenizer, piece, continues)
+  const tokens = inContext ?? plainTokens(tokenizer, piece, continues)
   return hasWideTokens(tokens) === isWide ? tokens : tokensFrom(isWide, tokens)
 }
 
@@ -109,8 +118,8 @@ export function* markedTokens(
   const endOfText = isApart ? null : tokenizer.endOfText
   const end = endOfText === null ? text.length : withoutLastNewlines(text, 0, text.length)
   let continues = false
-  for (const { piece, isLearned } of learnedPieces(text, 0, end, true)) {
-    const tokens = encoded(tokenizer, piece, { isWide: true, isLearned, continues })
+  for (const { piece, ...part } of learnedPieces(text, 0, end, true)) {
+    const tokens = encoded(tokenizer, piece, { ...part, isWide: true, continues })
     yield isApart && !continues ? withStartMark(tokens) : tokens
     continues = true
   }

@@ -15,6 +15,8 @@ export interface Tokenizer {
   readonly special?: SpecialTokens
   /** Every token that ends a text, if there may be more than `endOfText`. */
   readonly ends?: readonly number[]
+  /** Set for stored runs, in which a part of a conversation is encoded regardless of the text before it. */
+  readonly encodesPartsAlone?: true
   /** Id of the token for unknown characters; null if every byte has a token. */
   readonly unknown: number | null
   /**
@@ -38,14 +40,26 @@ export interface Tokenizer {
 
 /** A tokenizer that differs from another one in some respects. */
 export function overrideTokenizer(tokenizer: Tokenizer, changes: Partial<Tokenizer>): Tokenizer {
-  const { name, vocabulary, endOfText, startOfText, special, ends, unknown } = tokenizer
+  const { name, vocabulary, endOfText, startOfText, special, ends, unknown, encodesPartsAlone } = tokenizer
   return {
-    ...{ name, vocabulary, endOfText, startOfText, special, ends, unknown },
+    ...{ name, vocabulary, endOfText, startOfText, special, ends, unknown, encodesPartsAlone },
     json: () => tokenizer.json(),
     encode: (text, continues) => tokenizer.encode(text, continues),
     decode: (ids) => tokenizer.decode(ids),
     ...changes,
   }
+}
+
+/** No special token or word that matters at the boundary of two texts is longer, in characters or bytes. */
+export const BOUNDARY = 48
+
+/**
+ * Returns the tokens that a text has within `before + text`, or null if a token would span both. They depend on
+ * `before`, since some tokenizers add a space after a special token, or drop whitespace there.
+ */
+export function tokensAfter(tokenizer: Tokenizer, before: string, text: string): TokenArray | null {
+  const [start, whole] = [tokenizer.encode(before), tokenizer.encode(before + text)]
+  return start.every((id, i) => id === whole[i]) ? whole.slice(start.length) : null
 }
 
 /** Whether the tokens need more than two bytes each. */

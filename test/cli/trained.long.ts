@@ -79,7 +79,7 @@ describe('A trained model on the command line', () => {
     const { code, stdout, stderr } = await skein('export', 'made', '--gguf', 'q8_0', '--out', 'small-file')
     assert.equal(code, 0, stderr)
     assert.match(stdout, /^small-file\/model-q8_0\.gguf holds version 7 of made\./)
-    assert.match(stdout, /\n {2}ollama create my-model -f small-file\/Modelfile\n/)
+    assert.match(stdout, /\n {2}ollama create [\w-]+ -f small-file\/Modelfile\n/)
   })
 
   it('can be exported as a folder that generates the same text', async () => {

@@ -6,6 +6,7 @@ import { sha256 } from '../../base/node/sha256.js'
 import { quoted } from '../../base/node/shell.js'
 import { sum } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
+import { opening } from '../../data/chat/conversation.js'
 import { endTokensOf } from '../../data/chat/end-tokens.js'
 import { templateOf } from '../../data/chat/template.js'
 import { endsOf, plainTokens } from '../../data/special-tokens.js'
@@ -21,7 +22,7 @@ import { predictionsOf } from '../../training/model/config.js'
 import { architectureOf } from '../../training/model/kinds.js'
 import { bytes } from '../../views/format/numbers.js'
 import { type AnswerPart, askLimits, problemText } from '../../views/questions.js'
-import { TextStream } from '../output/text-stream.js'
+import { AnswerStream, TextStream } from '../output/text-stream.js'
 import { loadTrainedModel, openTrained, type TrainedModel } from '../trained-model.js'
 import type { AskedRun } from './asker.js'
 
@@ -46,7 +47,7 @@ export class Answerer {
       const request = requestFor(question, trained)
       const trainer = await this.#open(trained)
       const write = async (theta: Float32Array) => {
-        const stream = new TextStream(trained.tokenizer)
+        const stream = new (trained.template === null ? TextStream : AnswerStream)(trained.tokenizer)
         const tokens = await trainer.generate(theta, request, (token) =>
           show({ by, text: stream.add(token) }),
         )
@@ -131,7 +132,7 @@ const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false 
 /** A model without a chat template continues the text. It samples, as the likeliest tokens would soon repeat. */
 function requestFor(
   content: string,
-  { template: source, tokenizer, model }: TrainedModel,
+  { template: source, tokenizer, model, origin }: TrainedModel,
 ): GenerationRequest {
   const common = { length: askLimits.tokens, seed: 1 }
   if (source === null) {
@@ -139,7 +140,9 @@ function requestFor(
     return { ...common, temperature: 0.8, prompt: [...plainTokens(tokenizer, content)], endings }
   }
   const template = templateOf(source)
-  const prompt = [...tokenizer.encode(template.ask([{ role: 'user', content }]))]
+  const prompt = [
+    ...tokenizer.encode(template.ask([...opening(origin?.data?.chats?.system), { role: 'user', content }])),
+  ]
   const context = predictionsOf(model)
   if (prompt.length >= context)
     throw new UserError(

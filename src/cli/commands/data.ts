@@ -3,7 +3,8 @@
 import { randomUUID } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { settledTemplate } from '../../data/chat/template-settings.js'
 import type { CorpusListener } from '../../data/corpus-source.js'
 import { ofArgument } from '../../data/data-error.js'
 import { textCacheFolder } from '../../data/text-builder.js'
@@ -17,14 +18,28 @@ import { textFacts } from '../../views/terminal/corpus-text.js'
 import { commandLine } from '../command-line.js'
 import type { CommandContext } from '../context.js'
 import { fetchModelArgument } from '../model-argument.js'
+import { exampleTokens, type ShownToken, tokenLines } from '../output/example-tokens.js'
 import { warningOn, withProgress } from '../output/progress.js'
-import { addLayoutOptions } from '../run-options.js'
+import { addLayoutOptions, wholeNumber } from '../run-options.js'
 import { type DescribedModel, describeModel, tokenizerSetting } from '../trained-model.js'
 
 interface DataOptions extends DataLayout {
   readonly tokenizer: string
   readonly from?: string
   readonly json: boolean
+  readonly tokens?: number
+  readonly variable?: Variables
+}
+
+type Variables = Readonly<Record<string, string | number | boolean>>
+
+function withVariable(assignment: string, others?: Variables): Variables {
+  const [, name, text] = /^([A-Za-z_]\w*)=(.{0,10000})$/s.exec(assignment) ?? []
+  if (name === undefined) throw new InvalidArgumentError('Expected NAME=VALUE.')
+  return {
+    ...others,
+    [name]: /^(true|false|-?(0|[1-9]\d{0,14})(\.\d+)?)$/i.test(text) ? JSON.parse(text.toLowerCase()) : text,
+  }
 }
 
 export function addData(program: Command, { io }: CommandContext): void {
@@ -48,6 +63,19 @@ export function addData(program: Command, { io }: CommandContext): void {
         'uses the tokenizer and the chat template of this trained model, as `skein up --from` does; example: --from runs/trio',
       ).conflicts('tokenizer'),
     )
+    .option(
+      '--variable <name=value>',
+      'sets a variable of the chat template, as run.data.templateVariables does; example: --variable enable_thinking=false',
+      withVariable,
+    )
+    .addOption(
+      new Option(
+        '--tokens [number]',
+        'shows the tokens of an example, and which of them are learned; example: --tokens 3',
+      )
+        .preset('1')
+        .argParser(wholeNumber(1)),
+    )
     .option('--json', 'prints one JSON object; example: --json', false)
     .addHelpText(
       'after',
@@ -57,8 +85,12 @@ export function addData(program: Command, { io }: CommandContext): void {
       const { tokenizer, from, json } = options
       const trained = from === undefined ? null : await describeModel(await fetchModelArgument(from, io))
       const tokens = trained === null ? { tokenizer } : settingsOf(trained)
+      const template = settledTemplate({
+        template: trained?.template ?? undefined,
+        templateVariables: options.variable,
+      })
       const run = runSchema.parse({
-        data: { corpus, ...layoutOf(options), ...tokens, shards: 1 },
+        data: { corpus, ...layoutOf(options), ...tokens, template, shards: 1 },
         model: { context: 1 },
       })
       let look: CorpusSummary | null = null
@@ -67,8 +99,9 @@ export function addData(program: Command, { io }: CommandContext): void {
       }
       // Not shared with runs: how many tokens a run holds out depends on its model.
       const texts = join(textCacheFolder(process.env), `look-${randomUUID()}`)
+      let shown: ShownToken[] | undefined
       try {
-        await withProgress(io, `reading ${corpus}`, (progress) => {
+        const dataset = await withProgress(io, `reading ${corpus}`, (progress) => {
           const listener: CorpusListener = {
             warn: warningOn(io),
             found,
@@ -78,18 +111,22 @@ export function addData(program: Command, { io }: CommandContext): void {
           }
           return ofArgument(() => loadDataset(run, corpus, listener, { texts, packing: 'none' }))
         })
+        if (options.tokens !== undefined) shown = exampleTokens(dataset, options.tokens)
       } finally {
         await rm(texts, { recursive: true, force: true })
       }
       if (look !== null)
-        io.stdout.write(json ? `${JSON.stringify(look)}\n` : describe(look, corpus, options, trained))
+        io.stdout.write(
+          json
+            ? `${JSON.stringify(Object.assign({}, look, { tokens: shown }))}\n`
+            : describe(look, corpus, options, trained, shown),
+        )
     })
 }
 
 /** The keys of `run.data` that a run takes over from a trained model. */
 const settingsOf = (trained: DescribedModel) => ({
   tokenizer: tokenizerSetting(trained),
-  template: trained.template ?? undefined,
   specialTokens: trained.tokenizer.special,
 })
 
@@ -102,16 +139,31 @@ function swarmFileFor(trained: DescribedModel | null): string {
 function describe(
   look: CorpusSummary,
   corpus: string,
-  { from, ...layout }: DataOptions,
+  { from, variable, ...layout }: DataOptions,
   trained: DescribedModel | null,
+  tokens?: readonly ShownToken[],
 ): string {
   const model = from === undefined ? [] : ['--from', from]
+  const variables = Object.entries(variable ?? {}).flatMap(([name, value]) => [
+    '--set',
+    `run.data.templateVariables.${name}=${JSON.stringify(value)}`,
+  ])
   const up = (columns: DataLayout) =>
-    commandLine(['up', swarmFileFor(trained), '--corpus', corpus, ...layoutArguments(columns), ...model])
+    commandLine([
+      'up',
+      swarmFileFor(trained),
+      '--corpus',
+      corpus,
+      ...layoutArguments(columns),
+      ...model,
+      ...variables,
+    ])
   const beginning = cleanLines(look.example.trim()).split('\n')
   return [
     ...textFacts(look).map(([name, value]) => `${name.padEnd(10)}${value}`),
-    ...beginning.slice(0, maxLines).map((line, i) => `${(i === 0 ? 'begins' : '').padEnd(10)}| ${line}`),
+    ...(tokens
+      ? tokenLines(tokens)
+      : beginning.slice(0, maxLines).map((line, i) => `${(i === 0 ? 'begins' : '').padEnd(10)}| ${line}`)),
     ...look.warnings.map((warning) => `\nwarning: ${clean(warning)}`),
     `\nnext: ${up(layout)}`,
     ...(look.suggested === undefined

@@ -1,8 +1,8 @@
 // `skein export RUN-FOLDER`: writes a trained model in a format that other programs can load.
 
 import { statSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
-import { type Command, Option } from 'commander'
+import { basename, dirname, join, resolve } from 'node:path'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { sum } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
 import { hubModel, isHubReference } from '../../data/hub/reference.js'
@@ -39,6 +39,14 @@ interface ExportOptions extends CheckpointOption {
 
 const precisions: readonly GgufPrecision[] = ['f16', 'q8_0']
 
+function precisionIn(text: string): GgufPrecision {
+  const precision = precisions.find((one) => one === text.toLowerCase())
+  if (precision !== undefined) return precision
+  throw new InvalidArgumentError(
+    `Allowed choices are ${precisions.join(', ')}. For fewer bits, as in Q4_K_M, export with --gguf alone: it prints the commands that quantize the file with llama.cpp.`,
+  )
+}
+
 export function addExport(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   program
     .command('export')
@@ -57,6 +65,7 @@ export function addExport(program: Command, context: CommandContext, exit: (code
         'writes a GGUF file for llama.cpp and Ollama instead, with 16 or 8 bits per value; example: --gguf q8_0',
       )
         .choices(precisions)
+        .argParser(precisionIn)
         .preset('f16'),
     )
     .option(
@@ -103,7 +112,13 @@ async function write({ io }: CommandContext, place: string, options: ExportOptio
   const folder = out ?? usualFolder(place, part)
   const origin = trained.origin ?? { base: await baseModelIn(stored.baseFolder ?? source) }
   const { tokenizer, template, name } = trained
-  const speech = { tokenizer, template, learnedAnswers: origin.data?.learned !== undefined }
+  const speech = {
+    tokenizer,
+    template,
+    learnedAnswers: origin.data && origin.data.learned !== undefined,
+    chats: part === 'base' ? undefined : origin.data?.chats,
+    sampling: origin.base?.sampling,
+  }
   const what = `${name} of ${place}`
   if (part !== 'whole' && stored.adapters === undefined)
     throw new UserError(
@@ -111,7 +126,7 @@ async function write({ io }: CommandContext, place: string, options: ExportOptio
       `--${part}: ${what} has no adapters, as all of its weights were trained`,
       `leave out --${part}`,
     )
-  const job = { place, trained, origin, speech, folder, gguf, what }
+  const job = { place, trained, origin, speech, folder, gguf, what, title: titleOf(place, part) }
   const { lines, warnings } = await withProgress(io, `writing ${folder}`, (progress) =>
     writers[part]({ ...job, stored: { ...stored, tensors: counted(stored.tensors, progress) } }),
   )
@@ -152,6 +167,21 @@ function usualFolder(place: string, part: Part): string {
   )
 }
 
+/** The name of the run's folder, in the characters that Ollama allows. */
+function titleOf(place: string, part: Part): string {
+  const folder = isHubReference(place)
+    ? hubModel(place).name
+    : statSync(place).isDirectory()
+      ? resolve(place)
+      : dirname(resolve(place)).replace(/[\\/]checkpoints$/, '')
+  const words = basename(folder)
+    .normalize('NFKD')
+    .replace(/\p{M}/gu, '')
+    .toLowerCase()
+    .match(/\w[\w.]*/g) ?? ['model']
+  return words.join('-').slice(0, 60) + (part === 'base' ? '-base' : '')
+}
+
 interface Job {
   /** As the user typed it. */
   readonly place: string
@@ -163,6 +193,8 @@ interface Job {
   readonly gguf: GgufPrecision | undefined
   /** The model's name in messages. */
   readonly what: string
+  /** Its name in other programs. */
+  readonly title: string
 }
 
 /** How to use what was written, and what will work differently there. */
@@ -192,7 +224,7 @@ const writers: Readonly<Record<Part, (job: Job) => Promise<Written>>> = {
 
 /** @param ifRounded what it means for these tensors if the base has fewer than 16 bits */
 async function writeModel(
-  { trained, stored, origin, speech, folder, gguf, what }: Job,
+  { trained, stored, origin, speech, folder, gguf, what, title }: Job,
   tensors: StoredModel['tensors'],
   ifRounded: string,
 ): Promise<Written> {
@@ -203,8 +235,8 @@ async function writeModel(
     const warnings = await writePretrained(folder, content, speech, stored.adapters === undefined ? 32 : 16)
     return { lines: folderUsage(what, folder, trained, origin), warnings: [...warnings, ...rounded] }
   }
-  const { path, warnings } = await (await ggufWriter()).writeGgufModel(folder, content, speech, gguf)
-  return { lines: ggufUsage(what, folder, path, trained), warnings: [...warnings, ...rounded] }
+  const written = await (await ggufWriter()).writeGgufModel(folder, content, speech, gguf, title)
+  return { lines: ggufUsage(what, title, written, trained), warnings: [...written.warnings, ...rounded] }
 }
 
 async function writeAdapters({

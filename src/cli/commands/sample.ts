@@ -44,7 +44,7 @@ export function addSample(program: Command, context: CommandContext, exit: (code
     )
     .option(
       '--system <text>',
-      'instructions for the model before the first question; example: --system "Be brief."',
+      'instructions for the model before the first question; example: --system "Be brief." (default: the system prompt that the whole dataset had)',
     )
     .option('--prompt <text>', 'same as the second argument; example: --prompt "The goose"')
     .option(

@@ -1,10 +1,11 @@
 // What `skein export` prints: the commands that use what it wrote.
 
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { quoted } from '../../base/node/shell.js'
 import { templateOf } from '../../data/chat/template.js'
 import { plainTokens } from '../../data/special-tokens.js'
 import type { Origin } from '../../peer/checkpoints/origin.js'
+import type { GgufExport } from '../../peer/pretrained/gguf.js'
 import type { GgufPrecision } from '../../peer/pretrained/gguf-file.js'
 import { decoderOf, maxContextOf } from '../../peer/pretrained/pretrained.js'
 import { commandLine } from '../command-line.js'
@@ -18,7 +19,7 @@ export function folderUsage(
   what: string,
   folder: string,
   { template, adapter }: DescribedModel,
-  { base }: Origin,
+  { base, data }: Origin,
 ): readonly string[] {
   // Three copies of a pretrained model rarely fit on one machine.
   const file = adapter === undefined && base?.name === undefined ? 'peers/trio.yaml' : 'finetune'
@@ -28,23 +29,39 @@ export function folderUsage(
     template !== null
       ? `  print(pipeline("text-generation", ${JSON.stringify(folder)})([{"role": "user", "content": "${QUESTION}"}])[0]["generated_text"][-1]["content"])`
       : `  print(pipeline("text-generation", ${JSON.stringify(folder)})("${PROMPT}")[0]["generated_text"])`,
+    ...systemNote({ data }),
     'To train it further:',
     `  ${commandLine(['up', file, '--from', folder])}`,
   ]
 }
 
+/** @param title the model's name in Ollama */
 export const ggufUsage = (
   what: string,
-  folder: string,
-  path: string,
+  title: string,
+  { path, namedPath, quantized }: GgufExport,
   trained: DescribedModel,
 ): readonly string[] => [
   `${path} holds ${what}. To use it with llama.cpp:`,
   `  ${llamaCommand(trained, ['-m', path])}`,
+  ...systemNote(trained.origin),
   'With Ollama:',
-  `  ${shellCommand(['ollama', 'create', 'my-model', '-f', join(folder, 'Modelfile')])}`,
-  `  ${shellCommand(['ollama', 'run', 'my-model', trained.template === null ? promptFor(trained) : QUESTION])}`,
+  `  ${shellCommand(['ollama', 'create', title, '-f', join(dirname(path), 'Modelfile')])}`,
+  `  ${shellCommand(['ollama', 'run', title, trained.template === null ? promptFor(trained) : QUESTION])}`,
+  ...(quantized === undefined
+    ? []
+    : [
+        "For a smaller and less accurate copy in 4 bits, with llama.cpp's quantizer:",
+        `  ${shellCommand(['llama-quantize', path, quantized.path, 'Q4_K_M'])}`,
+        `  ${shellCommand(['ollama', 'create', `${title}:q4_k_m`, '-f', quantized.modelfile])}`,
+      ]),
+  ...(namedPath === undefined ? [] : [`${namedPath} is a second name for the exported file.`]),
 ]
+
+const systemNote = (origin: Origin | undefined): readonly string[] =>
+  origin?.data?.chats?.system === undefined
+    ? []
+    : ["It was always trained with the dataset's system prompt, so give it that there too."]
 
 interface ExportedAdapters {
   readonly what: string

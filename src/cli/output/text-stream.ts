@@ -1,4 +1,6 @@
 // Decodes text token by token. A character that spans several tokens is held back until it is complete.
+
+import { shownAnswer } from '../../data/chat/reasoning.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
 
 /** The replacement for an incomplete character. */
@@ -29,5 +31,26 @@ export class TextStream {
     if (isWholeLine) this.#line = []
     this.#shown = isWholeLine ? '' : text
     return fresh
+  }
+}
+
+/** Decodes an answer, without the tags of empty reasoning. */
+export class AnswerStream extends TextStream {
+  /** Null once the answer has begun. */
+  #held: string | null = ''
+
+  override add(token: number): string {
+    return this.#pass(super.add(token), false)
+  }
+
+  override end(): string {
+    return this.#pass(super.end(), true)
+  }
+
+  #pass(text: string, isComplete: boolean): string {
+    if (this.#held === null) return text
+    const shown = shownAnswer(this.#held + text, isComplete)
+    this.#held = shown === '' ? this.#held + text : null
+    return shown
   }
 }

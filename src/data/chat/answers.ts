@@ -1,6 +1,9 @@
 // Writes a conversation as texts in which only what the model should write is learned: answers and their endings.
+
+import { BOUNDARY, type Tokenizer, tokensAfter } from '../tokenizer.js'
 import type { Conversation } from './conversation.js'
 import { withMarks } from './loss-mask.js'
+import { closesReasoning, opensReasoning, thinkTags } from './reasoning.js'
 import type { ChatTemplate } from './template.js'
 
 /** A text that ends with an answer. */
@@ -13,8 +16,8 @@ interface Answer {
 }
 
 /**
- * Usually one text; one for each answer if the template writes earlier answers differently from the last. Empty
- * if nothing is answered.
+ * Usually one text; one for each answer if the template writes earlier answers differently from the last, or if
+ * they have other tokens within a later prompt. Empty if nothing is answered.
  *
  * @param endOfText ends the answers if the template does not, because models also stop at this token
  * @throws UserError if the template fails
@@ -23,17 +26,58 @@ export function markedTexts(
   template: ChatTemplate,
   { messages, tools }: Conversation,
   endOfText = '',
+  tokenizer?: Tokenizer,
 ): readonly Uint8Array[] {
   const answers = learnedAnswers(messages).map((i) => {
-    const text = template.write(messages.slice(0, i + 1), tools)
-    const from = startOf(text, template.ask(messages.slice(0, i), tools))
+    const { text, from } = withLastAnswer(template, messages.slice(0, i + 1), tools)
     return ended(text, from, template.ending, endOfText)
   })
   const last = answers.at(-1)
   if (last === undefined) return []
-  if (answers.length > 1 && answers.every(({ text }) => beginsWith(last.text, text)))
+  const keepsTokens = ({ text, from, ending }: Answer) =>
+    template.isLegacy ||
+    !tokenizer ||
+    [from, ending, text.length].every((at) => isBetweenTokens(last.text, at, tokenizer))
+  if (
+    answers.length > 1 &&
+    answers.slice(0, -1).every((one) => beginsWith(last.text, one.text) && keepsTokens(one))
+  )
     return [withMarks(last.text, answers.flatMap(partsOf))]
   return answers.map((answer) => withMarks(answer.text, partsOf(answer)))
+}
+
+const isBetweenTokens = (text: string, at: number, tokenizer: Tokenizer): boolean =>
+  tokensAfter(tokenizer, text.slice(Math.max(0, at - BOUNDARY), at), text.slice(at, at + BOUNDARY)) !== null
+
+/** Writes the prompt for the last message, exactly as the model will be asked, and then that message. */
+export function withLastAnswer(
+  template: ChatTemplate,
+  messages: Conversation['messages'],
+  tools: Conversation['tools'],
+): Pick<Answer, 'text' | 'from'> {
+  const text = template.write(messages, tools)
+  const prompt = template.ask(messages.slice(0, -1), tools)
+  if (template.isLegacy || beginsWith(text, prompt)) return { text, from: startOf(text, prompt) }
+  // The template writes a question differently once it is answered. A marker shows where it ends in both texts.
+  const marked = messages.with(-2, { ...messages.at(-2)!, content: MARKER })
+  const [lead, rest] = [template.ask(marked.slice(0, -1), tools), template.write(marked, tools)].map(
+    (whole) => whole.slice(Math.max(0, whole.indexOf(MARKER))),
+  )
+  return { text: prompt + continuation(lead, rest), from: prompt.length }
+}
+
+/** Digits, because templates may change the case of letters. */
+const MARKER = '80808171717'
+
+/** What a model has to write after `prompt` to give the answer that `text` ends with. */
+function continuation(prompt: string, text: string): string {
+  const from = startOf(text, prompt)
+  const answer = text.slice(from)
+  if (from === prompt.length) return answer
+  const { close } = thinkTags
+  const end = answer.indexOf(close)
+  if (end < 0) return opensReasoning(prompt) ? `\n${close}\n\n${answer}` : answer
+  return closesReasoning(prompt) ? answer.slice(end + close.length).replace(/^\n+/, '') : answer
 }
 
 /** The positions of the assistant's messages, except for those that precede the first question. */

@@ -49,3 +49,7 @@ export const normalizeConversation =
   '{"messages": [{"role": "user", "content": "..."}, {"role": "assistant", "content": "..."}]}'
 
 export type Fields = Readonly<Record<string, unknown>>
+
+/** The messages before the first question. */
+export const opening = (system: string | undefined): Message[] =>
+  system ? [{ role: 'system', content: system }] : []

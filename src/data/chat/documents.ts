@@ -1,13 +1,16 @@
 // Turns a conversation into documents for a certain model, and accounts for all that is not learned.
 
-import * as z from 'zod'
+import { memoized } from '../../base/memoized.js'
 import type { CorpusStats } from '../corpus-stats.js'
 import { exampleHash } from '../example-hash.js'
 import { type DocumentPart, markedDocument } from '../formats/document.js'
+import { type ReaderVersion, readerOf } from '../reader-versions.js'
+import { addedTokensOf } from '../special-tokens.js'
 import type { Tokenizer } from '../tokenizer.js'
 import { markedTexts } from './answers.js'
 import { type Conversation, UnusableConversation } from './conversation.js'
 import { legacyChatTexts } from './legacy-rendering.js'
+import { exportWarnings } from './ollama/differences.js'
 import { type ChatTemplate, TemplateError, templateOf } from './template.js'
 import { adaptToTemplate } from './template-support.js'
 
@@ -16,6 +19,9 @@ export interface ChatRendering {
   readonly template?: string
   readonly tokenizer?: Tokenizer
   readonly isAsBefore: boolean
+  readonly rules?: ReaderVersion
+  /** Whether to warn of what will differ in the programs that run an export. */
+  readonly checksExport?: boolean
   readonly found: CorpusStats
 }
 
@@ -25,7 +31,7 @@ const maxOverLimit = 5
 /** Empty if it is left out. @throws UserError if the template is unusable */
 export function documentsOfChat(conversation: Conversation, writing: ChatRendering): readonly DocumentPart[] {
   const { found, isAsBefore } = writing
-  const template = templateOf(writing.template)
+  const template = templateOf(writing.template, !readerOf(writing.rules).followsPrompts)
   try {
     if (!isAsBefore) return presentDocuments(conversation, template, writing)
     const texts = legacyChatTexts(template, conversation)
@@ -44,11 +50,16 @@ export function documentsOfChat(conversation: Conversation, writing: ChatRenderi
 function presentDocuments(
   given: Conversation,
   template: ChatTemplate,
-  { tokenizer, found }: ChatRendering,
+  { tokenizer, found, checksExport }: ChatRendering,
 ): readonly DocumentPart[] {
   const conversation = adaptToTemplate(template, given)
   const endOfText = tokenizer?.endOfText == null ? '' : tokenizer.decode([tokenizer.endOfText])
-  const texts = markedTexts(template, conversation, endOfText)
+  const texts = markedTexts(template, conversation, endOfText, tokenizer)
+  if (!template.isLegacy) {
+    found.chats.add(conversation)
+    if (checksExport && found.chats.isWorthChecking(conversation))
+      for (const { text, topic } of exportWarnings(template, conversation, tokenizer)) found.warn(text, topic)
+  }
   const unused = new Map(conversation.unused?.map((one) => [`${one.what} ${one.why}`, one]))
   for (const one of unused.values()) found.leaveUnused(one)
   if (template.ending === '' && endOfText === '')
@@ -82,18 +93,9 @@ function specialTokenIn(
   return undefined
 }
 
-const addedSchema = z.object({
-  added_tokens: z.array(z.object({ content: z.string(), special: z.boolean().nullish() })),
-})
-const patterns = new WeakMap<Tokenizer, RegExp | null>()
-
 /** Null if it has none. */
-function specialTokensOf(tokenizer: Tokenizer): RegExp | null {
-  if (!patterns.has(tokenizer)) {
-    const added = addedSchema.safeParse(JSON.parse(tokenizer.json())).data?.added_tokens ?? []
-    const texts = added.flatMap(({ content, special }) => (special && content.trim() !== '' ? [content] : []))
-    const pattern = texts.map((text) => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')).join('|')
-    patterns.set(tokenizer, pattern === '' ? null : new RegExp(pattern))
-  }
-  return patterns.get(tokenizer) ?? null
-}
+const specialTokensOf = memoized((tokenizer: Tokenizer): RegExp | null => {
+  const texts = addedTokensOf(tokenizer).flatMap(({ content, special }) => (special ? [content] : []))
+  const pattern = texts.map((text) => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')).join('|')
+  return pattern === '' ? null : new RegExp(pattern)
+})

@@ -1,10 +1,12 @@
 // Finds out what a template makes of a conversation. Templates skip whatever they do not know, without a word, so
 // each part is replaced by a marker that is then looked for in the text.
 import { isObject } from '../../base/records.js'
-import { answersIn, learnedAnswers } from './answers.js'
+import { answersIn, learnedAnswers, withLastAnswer } from './answers.js'
 import { type Conversation, type Message, UnusableConversation, type Unused } from './conversation.js'
 import { isUsualRole, onlyRead } from './messages.js'
+import { thinkTags } from './reasoning.js'
 import { type ChatTemplate, TemplateError } from './template.js'
+import { usesVariable } from './template-settings.js'
 import { isBookkeeping, quoted } from './values.js'
 
 /** Each answer is rendered with all that precedes it, so the work grows with the square of this. */
@@ -95,7 +97,7 @@ const shapeOf = (message: Message) => [
   Object.keys(message),
   Object.values(message).map((value) => typeof value),
 ]
-const endOfThought = '</think>'
+const endOfThought = thinkTags.close
 
 function bestFit(template: ChatTemplate, messages: readonly Message[], tools: Conversation['tools']): Fit {
   const tried = (needsText: boolean): Fit | TemplateError => {
@@ -150,11 +152,18 @@ function trial(
   )
   const written = new Set<number>()
   for (const i of learnedAnswers(messages))
-    for (const [, number] of template.write(all.slice(0, i + 1), offered).matchAll(/70707(\d+)_/g))
+    for (const [, number] of withLastAnswer(template, all.slice(0, i + 1), offered).text.matchAll(
+      /70707(\d+)_/g,
+    ))
       written.add(Number(number))
   const missing = markers.filter((_, i) => !written.has(i))
   const needed = missing.filter(({ isNeeded }) => isNeeded).map(({ what }) => what)
-  const unused = missing.map(({ what }) => ({ what, why: 'not written by the chat template' }))
+  const canThink =
+    usesVariable(template.source, 'enable_thinking') && template.source.includes('reasoning_content')
+  const unused = missing.map(({ what }) => ({
+    what,
+    why: `not written by the chat template${what === 'the reasoning' && canThink ? ' unless run.data.templateVariables.enable_thinking is true' : ''}`,
+  }))
   if (needed.length === 0) return { unused, needsText }
   const remedy =
     'use a model whose chat template writes them; `skein up` and `skein data` take it with --from'

@@ -3,21 +3,20 @@ import { Template } from '@huggingface/jinja'
 import { UserError } from '../../base/user-error.js'
 import { dataError } from '../data-error.js'
 import { chatml } from './chatml.js'
-import type { Conversation, Message } from './conversation.js'
-import { render, TemplateLimitExceeded } from './sandbox.js'
+import type { Conversation, Fields, Message } from './conversation.js'
+import { asInPython } from './jinja/as-in-python.js'
+import { render, TemplateLimitExceeded, TemplateRejection } from './jinja/sandbox.js'
+import { withDate } from './template-settings.js'
 
-/**
- * With today's date, the same text would have different tokens tomorrow. Without it, templates use their own
- * fixed date.
- */
+/** Stored runs have no date, so their templates use a fixed one of their own. */
 const WITHOUT_DATE = '{%- set strftime_now = nothing -%}'
 
 /** Caches the last template, because parsing it takes longer than rendering most conversations. */
 let latest: ChatTemplate | null = null
 
 /** @throws UserError if it is not a valid template */
-export function templateOf(source = chatml): ChatTemplate {
-  if (latest?.source !== source) latest = new ChatTemplate(source)
+export function templateOf(source = chatml, isLegacy = false): ChatTemplate {
+  if (latest?.source !== source || latest.isLegacy !== isLegacy) latest = new ChatTemplate(source, isLegacy)
   return latest
 }
 
@@ -35,25 +34,44 @@ export class TemplateError extends UserError {
           `the chat template is stopped because it ${cause.message}`,
           'use a model with another template, or set run.data.template for a new run; if only very long conversations fail, divide them',
         ]
-      : [
-          `the chat template rejects the conversation: ${cause.message.slice(0, 200)}`,
-          'change the messages accordingly, or use a model with another template',
-        ]
+      : cause instanceof TemplateRejection
+        ? [
+            `the chat template rejects the conversation: ${cause.message.slice(0, 200)}`,
+            'change the messages accordingly, or use a model with another template',
+          ]
+        : [
+            `the chat template has an error, or uses a part of Jinja that skein lacks: ${cause.message.slice(0, 200)}`,
+            'set run.data.template to a corrected copy, or use another model',
+          ]
     super('data', message, remedy, { cause })
     this.isOverLimit = isOverLimit
   }
 }
 
+const question = { role: 'user', content: 'Who flies?' }
+const answer = { role: 'assistant', content: 'Geese do.' }
+
 export class ChatTemplate {
-  readonly #template: Template
+  readonly #template: Pick<Template, 'parsed'>
   /** Null until it is first needed. */
   #afterAnswer: string | null = null
+  #ending: string | null = null
 
-  /** @throws UserError if it is not a valid template */
-  constructor(readonly source: string) {
+  /**
+   * @param isLegacy whether to render the dataset of a stored run, whose reader lacks `followsPrompts`
+   * @throws UserError if it is not a valid template
+   */
+  constructor(
+    readonly source: string,
+    readonly isLegacy = false,
+  ) {
     try {
       if (source.length > longestTemplate) throw new Error(`it has more than ${longestTemplate} characters`)
-      this.#template = new Template(WITHOUT_DATE + source)
+      // A new run has written its date into the source. Any other template gets today's, if it cannot do without one.
+      const dated = source.includes('strftime_now is defined') ? source : withDate(source, new Date())
+      this.#template = isLegacy
+        ? new Template(WITHOUT_DATE + source)
+        : { parsed: asInPython(new Template(dated).parsed) }
     } catch (cause) {
       throw dataError(
         `the chat template cannot be read: ${(cause as Error).message}`,
@@ -69,13 +87,16 @@ export class ChatTemplate {
   }
 
   /** The text up to where the next answer begins. @throws TemplateError */
-  ask(messages: readonly Message[], tools?: Conversation['tools']): string {
-    return this.#render({ messages, ...(tools && { tools }), add_generation_prompt: true })
+  ask(messages: readonly Message[], tools?: Conversation['tools'], variables?: Fields): string {
+    return this.#render({ ...variables, messages, ...(tools && { tools }), add_generation_prompt: true })
   }
 
   #render(variables: Readonly<Record<string, unknown>>): string {
     try {
-      return render(this.#template, variables)
+      return render(
+        this.#template,
+        this.isLegacy ? variables : { tools: null, documents: null, ...variables },
+      )
     } catch (cause) {
       throw new TemplateError(cause as Error)
     }
@@ -83,12 +104,7 @@ export class ChatTemplate {
 
   /** Everything that follows the last answer. */
   get afterAnswer(): string {
-    const [asked, answered] = ['Who flies?', 'Geese do.']
-    const messages = [
-      { role: 'user', content: asked },
-      { role: 'assistant', content: answered },
-    ]
-    this.#afterAnswer ??= cut(this.write(messages), answered)[1]
+    this.#afterAnswer ??= cut(this.write([question, answer]), answer.content)[1]
     return this.#afterAnswer
   }
 
@@ -97,7 +113,17 @@ export class ChatTemplate {
    * conversation or begin the next turn.
    */
   get ending(): string {
-    return /^\s*.*/.exec(this.afterAnswer)![0].trimEnd()
+    this.#ending ??= this.#findEnding()
+    return this.#ending
+  }
+
+  #findEnding(): string {
+    const line = /^\s*.*/.exec(this.afterAnswer)![0].trimEnd()
+    const tag = /^\s*<[^<>\s]+>(?=.)/.exec(line)?.[0]
+    if (this.isLegacy || tag === undefined) return line
+    // Phi ends a turn with one token, and the whole conversation with another.
+    const [, betweenTurns] = cut(this.ask([question, answer, question]), answer.content)
+    return betweenTurns.startsWith(tag) && !betweenTurns.startsWith(line) ? tag : line
   }
 }
 

@@ -31,6 +31,8 @@ export interface Reading extends Pick<DataLayout, 'speaker' | 'noise'> {
   readonly isForTokenizer?: boolean
   /** The chat template that turns conversations into text; ChatML if omitted. */
   readonly template?: string
+  /** Whether to warn of what will differ in the programs that run an export. */
+  readonly checksExport?: boolean
   /** The section to read, in shares of the file's length, for formats that are not line-based. */
   readonly part?: ListPart
   /** Receives what is found. */
@@ -127,7 +129,14 @@ let chat: typeof import('../chat/documents.js') | undefined
 async function documentsIn(
   row: Row,
   file: DataFile,
-  { template, found, rules, tokenizer, isForTokenizer }: Reading & { readonly found: CorpusStats },
+  {
+    template,
+    found,
+    rules,
+    tokenizer,
+    isForTokenizer,
+    checksExport,
+  }: Reading & { readonly found: CorpusStats },
 ): Promise<readonly DocumentPart[]> {
   if (typeof row === 'string') {
     const hasText = row.trim() !== ''
@@ -144,6 +153,8 @@ async function documentsIn(
     template,
     tokenizer,
     found,
+    rules,
+    checksExport,
     isAsBefore: isForTokenizer || !readerOf(rules).keepsConversationsApart,
   })
   if (documents.length > 0) found.row(true)

@@ -2,7 +2,7 @@
 import { Template } from '@huggingface/jinja'
 import { UserError } from '../../base/user-error.js'
 import { type Fields, UnusableConversation } from '../chat/conversation.js'
-import { render, TemplateLimitExceeded } from '../chat/sandbox.js'
+import { render, TemplateLimitExceeded } from '../chat/jinja/sandbox.js'
 import { isEmpty, quoted } from '../chat/values.js'
 import { dataError } from '../data-error.js'
 import { numberIn, structureIn } from './cells.js'

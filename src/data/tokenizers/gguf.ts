@@ -1,5 +1,6 @@
 // Converts a tokenizer for llama.cpp: byte-level BPE with a pattern that it knows, or BPE in the style of SentencePiece.
 import * as z from 'zod'
+import { memoized } from '../../base/memoized.js'
 import { dataError } from '../data-error.js'
 import type { Tokenizer } from '../tokenizer.js'
 
@@ -11,6 +12,8 @@ export interface GgufTokenizer {
   readonly merges: readonly string[]
   /** Set for SentencePiece vocabularies, in which llama.cpp merges the pair whose result has the highest score. */
   readonly sentencePiece?: { readonly scores: readonly number[]; readonly addsSpace: boolean }
+  /** Whether special tokens swallow the whitespace after them. llama.cpp does that if the model's name has `phi-3`. */
+  readonly stripsLikePhi?: boolean
   /** Says for which texts llama.cpp may give other tokens. */
   readonly warning?: string
 }
@@ -136,8 +139,11 @@ export const splitsLikeQwen = (tokenizer: Tokenizer): boolean =>
 /** llama.cpp's own converter takes these for special, whatever the file says. */
 const looksSpecial = /^<[|｜].*[|｜]>$|^<(pad|mask|2mass|unused.*)>$|^\[@BOS@\]$/s
 
-/** @throws UserError if llama.cpp would split texts differently */
-export function ggufTokenizer(tokenizer: Tokenizer): GgufTokenizer {
+/**
+ * @param prompt one that the chat template writes, if the model is meant for conversations
+ * @throws UserError if llama.cpp would split texts differently
+ */
+export function ggufTokenizer(tokenizer: Tokenizer, prompt = ''): GgufTokenizer {
   const json: unknown = JSON.parse(tokenizer.json())
   const data = supported(schema, json)
   const { vocabulary } = tokenizer
@@ -156,16 +162,13 @@ export function ggufTokenizer(tokenizer: Tokenizer): GgufTokenizer {
   }
   const { merges, byte_fallback, ignore_merges } = data.model
   if (byte_fallback && !byteLevelStyle.safeParse(json).success)
-    return asSentencePiece(tokens, kinds, data, supported(sentencePieceStyle, json))
+    return asSentencePiece(tokens, kinds, data, supported(sentencePieceStyle, json), prompt)
   const cut = supported(byteLevelStyle, json).pre_tokenizer
   return {
     // These two have the same pattern. With Llama 3's, a word that is in the vocabulary needs no merges.
     cut: cut === 'llama-bpe' && ignore_merges === false ? 'dbrx' : cut,
     ...{ tokens, kinds, merges },
-    ...(['tekken', 'gpt-4o'].includes(cut) && {
-      warning:
-        "llama.cpp approximates this tokenizer's pattern, so words with combining marks or with capitals outside ASCII may get other tokens there.",
-    }),
+    ...(approximated.includes(cut) && { warning: differences.pattern }),
   }
 }
 
@@ -174,29 +177,91 @@ function asSentencePiece(
   kinds: readonly number[],
   { model: { merges, unk_token }, added_tokens }: z.infer<typeof schema>,
   prefix: string,
+  prompt: string,
 ): GgufTokenizer {
   // A token ranks as the first merge that yields it.
   const ranks = new Map(merges.map((merge, rank) => [merge.replace(' ', ''), rank] as const).reverse())
   const kindOf = (token: string, id: number) => {
     if (/^<0x[0-9A-F]{2}>$/.test(token)) return kind.byte
+    // Ollama matches user-defined tokens in the order of their ids, so it would split Gemma's runs of whitespace.
+    if (/^[\s▁]+$/.test(token)) return kind.normal
     return token === unk_token ? kind.unknown : kinds[id]
   }
   return {
     cut: 'default',
     tokens: tokens.map((token, id) =>
-      kinds[id] === kind.userDefined ? token.replaceAll(SPACE, ' ') : token,
+      kindOf(token, id) === kind.userDefined ? token.replaceAll(SPACE, ' ') : token,
     ),
     kinds: tokens.map(kindOf),
     merges: [],
     sentencePiece: {
       scores: tokens.map((token) => -(ranks.get(token) ?? merges.length)),
-      addsSpace: prefix !== 'never',
+      addsSpace: prefix === 'always' || (prefix === 'first' && !beginsWithAdded(prompt, added_tokens)),
     },
-    ...((prefix === 'first' || added_tokens.some(({ rstrip }) => rstrip)) && {
-      warning:
-        'llama.cpp treats whitespace after special tokens differently from this tokenizer, so a message may begin with other tokens there.',
-    }),
+    ...(stripsLikePhi(added_tokens) && { stripsLikePhi: true }),
+    ...(differsInWhitespace(prompt, prefix, added_tokens) && { warning: differences.whitespace }),
   }
+}
+
+type AddedTokens = z.infer<typeof schema>['added_tokens']
+
+const beginsWithAdded = (prompt: string, added: AddedTokens): boolean =>
+  added.some(({ content }) => prompt.startsWith(content))
+
+/** For Phi-3, llama.cpp looks up four tokens by their text, and fails without them (llama-vocab.cpp). */
+function stripsLikePhi(added: AddedTokens): boolean {
+  const unstripped = added.flatMap(({ content, rstrip }) => (rstrip ? [] : [content]))
+  return (
+    unstripped.sort().join() === '<s>,<unk>,<|endoftext|>' && added.some(({ content }) => content === '</s>')
+  )
+}
+
+/** llama.cpp adds a space either after all special tokens and at the start, or nowhere. */
+const differsInWhitespace = (prompt: string, prefix: string, added: AddedTokens): boolean =>
+  (prefix === 'first' && !beginsWithAdded(prompt, added)) ||
+  (added.some(({ rstrip }) => rstrip) && !stripsLikePhi(added))
+
+const approximated = ['tekken', 'gpt-4o']
+
+const differences = {
+  pattern:
+    "llama.cpp approximates this tokenizer's pattern, so words with combining marks or with capitals outside ASCII may get other tokens there.",
+  whitespace:
+    'llama.cpp treats whitespace after special tokens differently from this tokenizer, so a message may begin with other tokens there.',
+  marks:
+    'Ollama 0.24 splits words at combining marks, unlike this tokenizer, so some prompts get other tokens there.',
+  composition:
+    'Some accents are separate characters in this dataset. The tokenizer composes them, but llama.cpp and Ollama do not, so send them text in NFC.',
+  unsupported:
+    'llama.cpp and Ollama do not support this tokenizer, so the model can be exported only for transformers.',
+}
+
+const stylesOf = memoized((tokenizer: Tokenizer) => {
+  const json = JSON.parse(tokenizer.json())
+  return {
+    bytes: byteLevelStyle.safeParse(json).data,
+    prefix: sentencePieceStyle.safeParse(json).data,
+    added: schema.shape.added_tokens.catch([]).parse(json.added_tokens),
+  }
+})
+
+/** Says why llama.cpp, and so Ollama, may get other tokens for a prompt; undefined if there is no reason. */
+export function tokenDifferenceIn(prompt: string, tokenizer: Tokenizer): string | undefined {
+  const { bytes, prefix, added } = stylesOf(tokenizer)
+  if (bytes === undefined) {
+    if (prefix === undefined) return differences.unsupported
+    return differsInWhitespace(prompt, prefix, added) ? differences.whitespace : undefined
+  }
+  const isStripped = (token: string) =>
+    prompt
+      .split(token)
+      .slice(1)
+      .some((rest) => /^\s/.test(rest))
+  if (added.some(({ content, rstrip }) => rstrip && isStripped(content))) return differences.whitespace
+  if (approximated.includes(bytes.pre_tokenizer) && /\p{M}|(?![A-Z])\p{Lu}/u.test(prompt))
+    return differences.pattern
+  if (bytes.pre_tokenizer === 'qwen35' && /\p{M}/u.test(prompt)) return differences.marks
+  return bytes.normalizer && prompt.normalize() !== prompt ? differences.composition : undefined
 }
 
 function supported<Data>(style: z.ZodType<Data>, json: unknown): Data {

@@ -1,9 +1,9 @@
 // Loads the text of a simulated run or, if it is private, those of its peers.
 
 import { type CorpusListener, silentListener } from '../../data/corpus-source.js'
-import { withWritableEnd } from '../../peer/dataset/answer-end.js'
 import { dataShape } from '../../peer/dataset/dataset.js'
 import { type FittedText, loadCommonText } from '../../peer/dataset/fitted-run.js'
+import { withRunTemplate } from '../../peer/dataset/run-template.js'
 import { loadOwnText } from '../../peer/dataset/site-dataset.js'
 import { runFigures } from '../../peer/setup.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
@@ -17,11 +17,11 @@ export async function loadTexts(
   listener: CorpusListener = silentListener,
 ): Promise<readonly FittedText[]> {
   if (!isPrivate(run))
-    return [await withWritableEnd(run, (one) => loadCommonText(one, listener, undefined, corpus), listener)]
+    return [await withRunTemplate(run, (one) => loadCommonText(one, listener, undefined, corpus), listener)]
   const texts: FittedText[] = []
   for (const peer of peers) {
     const data = { ...run.data, corpus: corpus ?? peer.corpus ?? run.data.corpus }
-    texts.push(await withWritableEnd({ ...run, data }, (one) => loadOwnText(one, listener), listener))
+    texts.push(await withRunTemplate({ ...run, data }, (one) => loadOwnText(one, listener), listener))
   }
   return texts
 }

@@ -5,7 +5,9 @@ import { parse } from 'yaml'
 import * as z from 'zod'
 import { hubModel } from '../../data/hub/reference.js'
 import { type BaseModel, baseModelSchema } from '../../protocol/swarmfile/base-model.js'
+import { chatFactsSchema } from '../../protocol/swarmfile/data-schema.js'
 import { publicAddress } from '../pretrained/hub-model.js'
+import { objectsIn } from '../pretrained/pretrained-tokens.js'
 import type { CheckpointMetadata } from './checkpoints.js'
 
 /** The tag by which skein recognises the model cards of its own exports. */
@@ -20,6 +22,7 @@ const originSchema = z.object({
       trainTokens: z.number(),
       heldOutTokens: z.number(),
       learned: z.literal('answers').optional(),
+      chats: chatFactsSchema.optional(),
       packing: z.object({ conversations: z.number(), heldOut: z.number() }).optional(),
     })
     .optional(),
@@ -36,12 +39,14 @@ export async function baseModelIn(folder: string): Promise<BaseModel> {
   const [card, address] = await Promise.all([frontMatterOf(folder), publicAddress(folder)])
   const own = address === null ? { name: basename(resolve(folder)) } : hubModel(address)
   const isExport = address === null && [card.tags].flat().includes(SKEIN_TAG) && 'base_model' in card
+  const [generation] = await objectsIn(folder, 'generation_config.json')
   const base = baseModelSchema.parse({
     ...(isExport ? { name: card.base_model, isIndirect: true } : own),
     // A list of licences means that any one of them may be chosen.
     license: [card.license].flat()[0],
     licenseName: card.license_name,
     licenseLink: card.license_link,
+    sampling: Object.fromEntries(Object.entries(generation).filter(([, value]) => value !== null)),
   })
   return Object.fromEntries(Object.entries(base).filter(([, value]) => value !== undefined))
 }

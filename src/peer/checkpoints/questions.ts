@@ -3,6 +3,7 @@
 import { idOf, isStart, type Tokens } from '../../base/tokens.js'
 import type { Vector } from '../../base/vectors.js'
 import { endTokensOf } from '../../data/chat/end-tokens.js'
+import { shownAnswer } from '../../data/chat/reasoning.js'
 import { type ChatTemplate, templateOf } from '../../data/chat/template.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
 import type { Answered } from '../../protocol/core/reports.js'
@@ -79,7 +80,7 @@ export async function answerTo(
 }
 
 const decodeAnswer = (tokenizer: Tokenizer, tokens: readonly number[], isTruncated: boolean): string =>
-  `${tokenizer.decode(tokens).trim()}${isTruncated ? '…' : ''}`
+  `${shownAnswer(tokenizer.decode(tokens)).trim()}${isTruncated ? '…' : ''}`
 
 export function withoutEnding(answer: readonly number[], endings: Question['endings']): readonly number[] {
   const ending = endings.find((one) => one.every((id, i) => answer.at(i - one.length) === id))

@@ -22,7 +22,7 @@ import { openSharded } from '../../data/sharded-corpus.js'
 import { splitCorpus } from '../../data/split.js'
 import { summarize, summarizePart } from '../../data/summary.js'
 import { textCacheFolder } from '../../data/text-builder.js'
-import type { Tokenizer } from '../../data/tokenizer.js'
+import { overrideTokenizer, type Tokenizer } from '../../data/tokenizer.js'
 import { sampleConversations } from '../../protocol/inner/conversations.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
@@ -122,7 +122,7 @@ export async function loadDataset(
   return {
     ...read,
     tokens: { ...tokens, packing },
-    manifest: { ...manifest, packing },
+    manifest: { ...manifest, packing, ...(look.chats && { chats: look.chats }) },
     rowsPerStep: fit.batch,
   }
 }
@@ -140,7 +140,8 @@ async function readDataset(
     const source = corpus === builtinName ? 'the built-in data' : corpus
     return { tokens: samples, tokenizer: null, manifest: dataManifest(samples, null), source }
   }
-  const given = await openRunTokenizer(data)
+  const own = await openRunTokenizer(data)
+  const given = readerOf(rules).followsPrompts ? own : overrideTokenizer(own, { encodesPartsAlone: true })
   const present = readerOf(rules).usesSpecialTokens ? given : withoutBos(given)
   const found =
     corpus === builtinName ? null : await corpusSource({ ...data, corpus }, listener, rules, present)

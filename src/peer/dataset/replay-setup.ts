@@ -91,7 +91,7 @@ function chatWording(run: RunConfig, tokenizer: Tokenizer, data: readonly TokenA
   if (frame === null) return null
   const encoded = (text: string) => [...tokenizer.encode(text, true)]
   // A space before the question belongs to its first token.
-  const before = frame.start.plain.join('')
+  const before = frame.start
   const space = before.endsWith(' ') ? ' ' : ''
   const start = [...tokenizer.encode(space ? before.slice(0, -1) : before)]
   const toAnswer = encoded(frame.toAnswer)

@@ -65,6 +65,7 @@ export const withoutIdentity = ({
   revision: _,
   byShards: __,
   heldOutBy: ___,
+  chats: ____,
   ...sizes
 }: DataManifest): DataManifest => ({
   ...sizes,

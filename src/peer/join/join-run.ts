@@ -22,11 +22,11 @@ import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { findCustomModel } from '../checkpoints/custom-model.js'
 import { warmStartOf } from '../checkpoints/warm-start.js'
-import { withWritableEnd } from '../dataset/answer-end.js'
 import { corpusReports } from '../dataset/corpus-reports.js'
 import { type Dataset, unknownData } from '../dataset/dataset.js'
 import { CorpusCopy } from '../dataset/fetched-corpus.js'
 import { type FittedText, loadCommonText } from '../dataset/fitted-run.js'
+import { withRunTemplate } from '../dataset/run-template.js'
 import { loadOwnText, withoutIdentity } from '../dataset/site-dataset.js'
 import { type ExternalModel, foundExternal, joinExternal } from '../external/external-model.js'
 import { checkTrainerOptions } from '../external/external-options.js'
@@ -111,7 +111,7 @@ export async function foundNewRun(
       : loadCommonText(written, listener, texts, written.data.corpus, initialStopRule(options) !== null)
   const { dataset, run } = isLoop(swarm.run)
     ? { dataset: unknownData, run: withValues(swarm.run, { 'inner.split': null, 'inner.overlap': null }) }
-    : await withWritableEnd(swarm.run, load, listener)
+    : await withRunTemplate(swarm.run, load, listener)
   const external = isExternal(run) ? await foundExternal(run, options, { reporter, stop }) : undefined
   const start = external?.start ?? (await warmStartOf(run, dataset, listener))
   const steps = options.isStopTyped ? null : external?.program?.hello.steps

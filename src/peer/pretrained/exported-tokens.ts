@@ -4,7 +4,8 @@ import { templateOf } from '../../data/chat/template.js'
 import { singleToken } from '../../data/special-tokens.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
 import { splitsLikeQwen } from '../../data/tokenizers/gguf.js'
-import type { SpecialTokens } from '../../protocol/swarmfile/data-schema.js'
+import type { BaseModel } from '../../protocol/swarmfile/base-model.js'
+import type { ChatFacts, SpecialTokens } from '../../protocol/swarmfile/data-schema.js'
 import { familyOf } from '../../training/model/families/families.js'
 import type { Decoder } from '../../training/model/pretrained/decoder.js'
 
@@ -13,13 +14,22 @@ export interface TokenConventions {
   readonly tokenizer: Tokenizer
   /** Null if it simply continues a text. */
   readonly template?: string | null
-  /** Whether its last run trained it on conversations. */
+  /** Whether its last run trained it on conversations; undefined if it is not from a run. */
   readonly learnedAnswers?: boolean
+  readonly chats?: ChatFacts
+  /** The settings that the publisher of its base model recommends. */
+  readonly sampling?: BaseModel['sampling']
 }
+
+/** A publisher who names other settings but no temperature means that of transformers, which is 1. */
+export const exportedSampling = ({ sampling }: Pick<TokenConventions, 'sampling'>) => ({
+  temperature: sampling === undefined ? 0.8 : 1,
+  ...sampling,
+})
 
 /** The token with which the template ends every answer; null if it uses several, or none. */
 export const endOfAnswers = ({ template, tokenizer }: TokenConventions): number | null =>
-  template == null ? null : singleToken(tokenizer, templateOf(template).ending)
+  template == null ? null : singleToken(tokenizer, templateOf(template).ending.trim())
 
 /**
  * Those that the model came with, or else the end of text in every role. The end of answers is among `eos`, and

@@ -1,11 +1,23 @@
 // Writes a trained model for llama.cpp and Ollama.
-import { join } from 'node:path'
+
+import { link, rm } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { closesReasoning } from '../../data/chat/reasoning.js'
+import { templateOf } from '../../data/chat/template.js'
+import { usesVariable, withVariables } from '../../data/chat/template-settings.js'
 import { ggufTokenizer } from '../../data/tokenizers/gguf.js'
 import type { Decoder } from '../../training/model/pretrained/decoder.js'
 import { ggufAdapters, ggufModel } from '../../training/model/pretrained/gguf.js'
 import { writeFileAtomically } from '../store/atomic.js'
 import { ensureFolder } from '../store/versioned-files.js'
-import { endOfAnswers, exportedTokens, type TokenConventions, tokenWarnings } from './exported-tokens.js'
+import { frameOf } from './chat-frame.js'
+import {
+  endOfAnswers,
+  exportedSampling,
+  exportedTokens,
+  type TokenConventions,
+  tokenWarnings,
+} from './exported-tokens.js'
 import { type GgufPrecision, writeGguf } from './gguf-file.js'
 import { modelfile } from './modelfile.js'
 import type { Adapters } from './peft.js'
@@ -16,10 +28,20 @@ const fileTypes: Readonly<Record<GgufPrecision, number>> = { f16: 1, q8_0: 7 }
 
 export const ggufName = (precision: GgufPrecision): string => `model-${precision}.gguf`
 
+export interface GgufExport {
+  readonly path: string
+  /** The same file under the model's name, for programs that list models by their files. */
+  readonly namedPath?: string
+  /** Where llama.cpp has to put a copy in Q4_K_M, and the Modelfile for that. Only 16 bits should be quantized. */
+  readonly quantized?: { readonly path: string; readonly modelfile: string }
+  /** What will work differently in those programs. */
+  readonly warnings: readonly string[]
+}
+
 /**
  * Writes the model, and the Modelfile with which Ollama imports it.
  *
- * @returns the path of the model, and what will work differently there
+ * @param title the model's name, which has to be usable in a file name
  * @throws UserError if llama.cpp does not support the model's architecture or tokenizer, before anything is
  * written
  */
@@ -28,12 +50,24 @@ export async function writeGgufModel(
   { model, vocabulary, tensors: own }: WholeModel,
   speech: TokenConventions,
   precision: GgufPrecision,
-): Promise<{ readonly path: string; readonly warnings: readonly string[] }> {
+  title = 'model',
+): Promise<GgufExport> {
   const { tokenizer, template = null } = speech
   const { startOfText } = tokenizer
   const decoder = decoderOf(model, vocabulary)
   const { architecture, integers, floats, strings = {}, tensors } = ggufModel(own, decoder)
-  const { cut, tokens, kinds, merges, sentencePiece, warning } = ggufTokenizer(tokenizer)
+  const prompt =
+    template === null || speech.learnedAnswers === false ? undefined : frameOf(templateOf(template))?.start
+  const { cut, tokens, kinds, merges, sentencePiece, stripsLikePhi, warning } = ggufTokenizer(
+    tokenizer,
+    prompt,
+  )
+  // Plain text begins with BOS if the tokenizer has one, and a conversation only if its template writes it.
+  const addsBos = startOfText !== undefined && (prompt?.startsWith(tokens[startOfText]) ?? true)
+  const { temperature: temp, repetition_penalty: penalty_repeat, top_k, ...shares } = exportedSampling(speech)
+  const sampling = Object.entries({ temp, penalty_repeat, ...shares }).flatMap(([key, float]) =>
+    float === undefined ? [] : [[`general.sampling.${key}`, { float }] as const],
+  )
   const { bos, configBos, eos, pad, unk } = exportedTokens(speech)
   const ids = {
     // Without one, llama.cpp takes token 11.
@@ -58,7 +92,10 @@ export async function writeGgufModel(
   ]
   const known = {
     'general.architecture': architecture,
-    'general.name': 'skein',
+    // llama.cpp chooses how to tokenize by these words in the name.
+    'general.name': title.replace(/(phi|modern)-?(3|bert)/gi, '$1_$2') + (stripsLikePhi ? ' (phi-3)' : ''),
+    ...Object.fromEntries(sampling),
+    ...(top_k !== undefined && { 'general.sampling.top_k': { integer: top_k } }),
     'general.file_type': { integer: fileTypes[precision] },
     ...Object.fromEntries(sizes),
     'tokenizer.ggml.model': sentencePiece ? 'llama' : 'gpt2',
@@ -70,21 +107,53 @@ export async function writeGgufModel(
       'tokenizer.ggml.scores': { floats: sentencePiece.scores },
       'tokenizer.ggml.add_space_prefix': sentencePiece.addsSpace,
     }),
-    'tokenizer.ggml.add_bos_token': startOfText !== undefined,
+    'tokenizer.ggml.add_bos_token': addsBos,
     ...Object.fromEntries(roles),
-    ...(template !== null && { 'tokenizer.chat_template': template }),
+    ...(template !== null && { 'tokenizer.chat_template': withOwnDefaults(template) }),
   }
   const name = ggufName(precision)
-  const ollama = modelfile(name, template, startOfText === undefined ? '' : tokens[startOfText])
+  const ollama = modelfile(name, speech, addsBos ? tokens[startOfText] : '')
   const warnings = [
     ...tokenWarnings(speech, decoder, 'gguf'),
     ...(warning ? [warning] : []),
     ...ollama.warnings,
   ]
   await ensureFolder(folder)
-  await writeGguf(join(folder, name), { known, tensors }, precision)
-  await writeFileAtomically(join(folder, 'Modelfile'), [new TextEncoder().encode(ollama.text)])
-  return { path: join(folder, name), warnings }
+  const path = join(folder, name)
+  await writeGguf(path, { known, tensors }, precision)
+  const writeModelfile = (to: string, from: string) =>
+    writeFileAtomically(to, [new TextEncoder().encode(ollama.text.replace(name, from))])
+  await writeModelfile(join(folder, 'Modelfile'), name)
+  const written = {
+    path,
+    namedPath: await linked(path, join(folder, `${title}-${precision}.gguf`)),
+    warnings,
+  }
+  if (precision !== 'f16') return written
+  const quantized = {
+    path: join(folder, `${title}-q4_k_m.gguf`),
+    modelfile: join(folder, 'Modelfile.q4_k_m'),
+  }
+  await writeModelfile(quantized.modelfile, basename(quantized.path))
+  return { ...written, quantized }
+}
+
+/** Unlike transformers, llama.cpp turns thinking on, and passes today's date as a variable. This undoes both. */
+function withOwnDefaults(source: string): string {
+  const skipsThinking =
+    usesVariable(source, 'enable_thinking') && closesReasoning(frameOf(templateOf(source))?.toAnswer ?? '')
+  const template = skipsThinking ? withVariables(source, { enable_thinking: false }) : source
+  return usesVariable(source, 'date_string') ? `{% set date_string = nothing %}\n${template}` : template
+}
+
+/** Gives a file a second name; undefined on a file system without hard links, where that would double its size. */
+async function linked(path: string, other: string): Promise<string | undefined> {
+  if (other === path) return undefined
+  await rm(other, { force: true })
+  return link(path, other).then(
+    () => other,
+    () => undefined,
+  )
 }
 
 /** Writes adapters for llama.cpp's `--lora`. @returns their path @throws UserError if it lacks the architecture */

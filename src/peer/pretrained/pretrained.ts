@@ -24,7 +24,7 @@ import type { StorableTensor } from '../store/safetensors.js'
 import { openSafetensors, writeSafetensors } from '../store/safetensors-file.js'
 import { storeError } from '../store/store-error.js'
 import { ensureFolder } from '../store/versioned-files.js'
-import { exportedTokens, type TokenConventions, tokenWarnings } from './exported-tokens.js'
+import { exportedSampling, exportedTokens, type TokenConventions, tokenWarnings } from './exported-tokens.js'
 import { withoutImageToken } from './image-token.js'
 import { pretrainedTokens } from './pretrained-tokens.js'
 
@@ -74,7 +74,7 @@ export async function writePretrained(
   const warnings = await writeTokenizer(folder, decoder, speech)
   await writeJson(join(folder, 'generation_config.json'), {
     do_sample: true,
-    temperature: 0.8,
+    ...exportedSampling(speech),
     ...ids,
     pad_token_id: fillerOf(speech) ?? null,
     ...(eos.length > 1 && { eos_token_id: eos }),

@@ -1,5 +1,7 @@
 // What skein found when it read a corpus, before any training.
 
+import type { ChatFacts } from '../swarmfile/data-schema.js'
+
 export interface LeftOut {
   readonly path: string
   readonly why: string
@@ -73,6 +75,7 @@ export interface CorpusSummary {
   readonly heldOutTokens: number
   /** How many are in each part, if a run keeps them apart. */
   readonly conversations?: { readonly train: number; readonly heldOut: number }
+  readonly chats?: ChatFacts
   /** Files that are held out because of their names, such as a test set. */
   readonly heldOutFiles?: readonly string[]
   /** What those files contain. */

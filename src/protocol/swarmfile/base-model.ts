@@ -4,6 +4,18 @@ import * as z from 'zod'
 /** Whatever does not fit is left out, because this comes from other people's files. */
 const matching = (pattern: RegExp) => z.string().regex(pattern).optional().catch(undefined)
 
+/** Settings of a `generation_config.json`. */
+const samplingSchema = z
+  .object({
+    temperature: z.number().positive(),
+    top_k: z.number().int().min(0).max(1e9),
+    top_p: z.number().min(0).max(1),
+    min_p: z.number().min(0).max(1),
+    repetition_penalty: z.number().positive(),
+  })
+  .partial()
+  .refine((settings) => Object.keys(settings).length > 0)
+
 export const baseModelSchema = z.object({
   /** OWNER/NAME on Hugging Face, or else the name of its folder. Absent for a model that skein trained from scratch. */
   name: matching(/^(\w[\w.-]{0,99}\/)?[\p{L}\p{N}_][\p{L}\p{N} _.+-]{0,99}$/u),
@@ -12,6 +24,7 @@ export const baseModelSchema = z.object({
   license: matching(/^\w[\w .+-]{0,99}$/),
   licenseName: matching(/^\w[\w .+-]{0,99}$/),
   licenseLink: matching(/^https?:\/\/[\w./%#?&=~:@+-]{1,300}$/),
+  sampling: samplingSchema.optional().catch(undefined),
   /** Set if another run of skein lies in between. */
   isIndirect: z.literal(true).optional(),
 })

@@ -28,6 +28,17 @@ export const specialTokensSchema = z.strictObject({
 
 export type SpecialTokens = z.infer<typeof specialTokensSchema>
 
+/** In characters. A longer system prompt is not recorded, because every joiner and checkpoint gets a copy. */
+export const MAX_SYSTEM_PROMPT = 20_000
+
+export const chatFactsSchema = z.object({
+  system: z.string().max(MAX_SYSTEM_PROMPT).optional().describe('The system prompt, if all have the same.'),
+  hasTools: z.literal(true).optional().describe('Set if any offers tools.'),
+  hasReasoning: z.literal(true).optional().describe('Set if any answer has reasoning.'),
+})
+
+export type ChatFacts = z.infer<typeof chatFactsSchema>
+
 export const dataSchema = z.strictObject({
   corpus: z
     .string()
@@ -118,6 +129,12 @@ export const dataSchema = z.strictObject({
     .optional()
     .describe(
       'Jinja template that turns conversations into text. Defaults to the template of the model that the run starts from, or else to ChatML.',
+    ),
+  templateVariables: z
+    .record(z.string().regex(/^[A-Za-z_]\w*$/), z.union([z.boolean(), z.number(), z.string().max(10_000)]))
+    .optional()
+    .describe(
+      'Variables of the chat template, such as `{ enable_thinking: false }`. They are written into the template, so exports keep them.',
     ),
   tokenizer: z
     .string()

@@ -8,6 +8,7 @@ import { UserError } from '../../base/user-error.js'
 import { laterRecipeKeys } from '../recipe/keys.js'
 import { baseModelSchema, frozenBaseSchema } from './base-model.js'
 import { canonicalJson } from './canonical-json.js'
+import { chatFactsSchema } from './data-schema.js'
 import { isExternal, isLoop } from './external.js'
 import { fittedKeys } from './fitted.js'
 import { isPrivate } from './private.js'
@@ -65,7 +66,7 @@ const dataManifestSchema = z.strictObject({
       'Set if each peer reads only the shards that it trains on, so that no peer can provide the whole corpus.',
     ),
   rules: z
-    .literal([2, 3, 4, 5])
+    .literal([2, 3, 4, 5, 6])
     .optional()
     .describe(
       'Version of the rules for reading its files. By default the first rules, which take text byte for byte.',
@@ -81,6 +82,7 @@ const dataManifestSchema = z.strictObject({
     .optional()
     .describe('Which part of conversations is learned; everything by default.'),
   packing: packingSchema.optional().describe('Set if conversations do not attend to each other.'),
+  chats: chatFactsSchema.optional().describe('What exports have to know about the conversations.'),
   heldOutBy: z
     .strictObject({
       rule: z

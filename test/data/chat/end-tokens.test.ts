@@ -15,7 +15,11 @@ describe('The beginning of an answer', () => {
   it('splits no tag in which it differs from the prompt', async () => {
     const template =
       "{% for m in messages %}{{ '</think>' if m.role == 'assistant' }}{{ m.content }};{% endfor %}{{ '<think>' if add_generation_prompt }}"
-    assert.deepEqual(await read({ template }), ['Who?;«</think>Geese.;»Why?;«</think>Wind.;»'])
+    assert.deepEqual(await read({ template }), [
+      'Who?;<think>«</think>Geese.;»',
+      'Who?;</think>Geese.;Why?;<think>«</think>Wind.;»',
+    ])
+    assert.deepEqual(await read({ template, rules: 5 }), ['Who?;«</think>Geese.;»Why?;«</think>Wind.;»'])
   })
 })
 

@@ -41,6 +41,8 @@ describe('A chat template', () => {
     'the method replace': [`${long}{% set f = ns.x.replace %}{{ f('a', ns.x) }}`, size],
     'the filter replace': [`${long}{% filter replace('a', ns.x) %}{{ ns.x }}{% endfilter %}`, size],
     'the filter join': [`${long}{{ ns.x | join(ns.x) }}`, size],
+    'a repeated text': ["{{ 'abc' * 2000000000 }}", size],
+    'a search of one long list in another': ["{{ range(30000) | select('in', range(30000)) }}", size],
     'the filter indent': ["{{ 'a\\nb' | indent(2000000000) }}", size],
     'the filter tojson': ["{{ [[1], [2]] | tojson(**{'indent': 200000000}) }}", size],
     'endless recursion': ['{% macro f() %}{{ f() }}{% endmacro %}{{ f() }}', /call stack/],
@@ -55,7 +57,7 @@ describe('A chat template', () => {
         (error) => error instanceof UserError && reason.test(error.message),
       ))
 
-  it('writes what the library alone writes, or fails if that fails', () => {
+  it('of a stored run writes what the library alone writes, or fails if that fails', () => {
     const small = fc.integer({ min: -4, max: 6 })
     const { value } = fc.letrec<{ value: string }>((tie) => ({
       value: fc.oneof(
@@ -100,7 +102,7 @@ describe('A chat template', () => {
     const law = fc.property(value, (expression) => {
       const source = `{{ ${expression} }}`
       assert.equal(
-        outcome(() => new ChatTemplate(source).write(messages)),
+        outcome(() => new ChatTemplate(source, true).write(messages)),
         outcome(() => new Template(source).render({ messages })),
       )
     })

@@ -269,6 +269,15 @@ describe('An exported fine-tune', function () {
       assert.equal(prompt + response, sentence)
     })
 
+    it('answers in 4 bits, after the commands that the export prints', async () => {
+      const usage = await skein('export', 'base', '--gguf')
+      const [, quantize, create] = /llama-quantize (.*)\n +ollama (.*)/.exec(usage) ?? assert.fail(usage)
+      const options = { cwd: place.folder, env: { ...process.env, ...ollamaIn(at('home'), server!.address) } }
+      await execute(programOf('llama.cpp', 'llama-quantize'), quantize.split(' '), options)
+      await execute(programOf('ollama'), create.split(' '), options)
+      assert.equal((await ask('base:q4_k_m', [user(question)])).message.content, sentence)
+    })
+
     it('calls a tool, and answers from its result', async () => {
       const [{ function: made }] =
         (await ask('tools', [user(question)], { tools })).message.tool_calls ?? assert.fail('no call')

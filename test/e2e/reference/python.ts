@@ -11,7 +11,7 @@ const ready = process.env.SKEIN_REFERENCE_VENV
 const folder = ready ?? fileURLToPath(new URL('.python/', packageRoot))
 export const python =
   process.platform === 'win32' ? join(folder, 'Scripts', 'python.exe') : join(folder, 'bin', 'python')
-const fileOf = (name: string) => fileURLToPath(new URL(`test/e2e/reference/${name}`, packageRoot))
+export const fileOf = (name: string) => fileURLToPath(new URL(`test/e2e/reference/${name}`, packageRoot))
 
 /**
  * Why it is missing; null if it is ready.

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { chatml } from '../../../src/data/chat/chatml.js'
 import { templateOf } from '../../../src/data/chat/template.js'
-import { frameOf, toolFrameOf } from '../../../src/peer/pretrained/chat-frame.js'
-import { modelfile } from '../../../src/peer/pretrained/modelfile.js'
+import { askedIn, frameOf } from '../../../src/peer/pretrained/chat-frame.js'
+import { modelfile as modelfileOf } from '../../../src/peer/pretrained/modelfile.js'
 import { toolTemplate } from './model-folder.js'
 
 const bracketed = (before = '', ending = '[end]') =>
@@ -20,42 +20,21 @@ const literalsIn = (text: string): string[] =>
   })
 
 describe('The frame of a chat template', () => {
-  it('has the default system message, as SmolLM2 adds one, and the place of another', () => {
+  it('has the default system message, as SmolLM2 adds one', () => {
     const introduced = bracketed("{% if messages[0].role != 'system' %}[system]I am small.[end]{% endif %}")
-    assert.deepEqual(frameOf(templateOf(introduced)), {
-      start: {
-        plain: ['[system]I am small.[end][user]'],
-        withSystem: ['[system]', { slot: 'system' }, '[end][user]'],
-      },
-      toAnswer: '[end][assistant]',
-      toQuestion: '[end][user]',
-    })
+    const { start, toAnswer } = frameOf(templateOf(introduced))!
+    assert.deepEqual([start, toAnswer], ['[system]I am small.[end][user]', '[end][assistant]'])
   })
 
-  it('has no place for a system message that the template leaves out', () => {
-    const deaf = "{% for m in messages %}{% if m.role != 'system' %}{{ m.content }};{% endif %}{% endfor %}"
-    assert.deepEqual(frameOf(templateOf(deaf))?.start, { plain: [''], withSystem: null })
-  })
-
-  it('has the text around tools, calls and results', () => {
-    const template = templateOf(toolTemplate)
-    const { start, ...rest } = toolFrameOf(template, frameOf(template)!)!
-    assert.deepEqual(start.plain, [
-      '<|im_start|>system\nHelp.\n<tools>\n',
-      { slot: 'tools', between: '\n' },
-      '\n</tools><|im_end|>\n<|im_start|>user\n',
-    ])
-    assert.deepEqual(rest, {
-      ...{ alone: '', afterText: '\n', tag: '<tool_call>', toName: '\n{"name": "' },
-      toArguments: '", "arguments": ',
-      toNextName: '}\n</tool_call>\n<tool_call>\n{"name": "',
-      close: '}\n</tool_call>',
-      toResult: '<|im_end|>\n<|im_start|>user\n<tool_response>\n',
-      toNextResult: '\n</tool_response>\n<tool_response>\n',
-      toAnswer: '\n</tool_response><|im_end|>\n<|im_start|>assistant\n',
-    })
-  })
+  it('finds the question even if the tokenizer has changed the whitespace around it', () =>
+    assert.equal(
+      askedIn('[user] Who  flies?[end][assistant]', frameOf(templateOf(bracketed('', '[end]\n')))),
+      'Who  flies?',
+    ))
 })
+
+const modelfile = (name: string, template: string | null, bos?: string) =>
+  modelfileOf(name, { template }, bos)
 
 describe('A Modelfile', () => {
   it('leaves a text unchanged for a model that has not learned conversations', () => {
@@ -70,7 +49,12 @@ describe('A Modelfile', () => {
         const quoted = prompt.replace(/["\\]/g, '\\$&')
         const { text } = modelfile('model.gguf', bracketed(`{{ "${quoted}" }}`))
         const [, line, ...rest] = text.split('\n')
-        assert.deepEqual(rest, ['PARAMETER stop """[end]"""', 'PARAMETER temperature 0.8', ''])
+        assert.deepEqual(rest, [
+          'PARAMETER stop """[end]"""',
+          'PARAMETER temperature 0.8',
+          'PARAMETER repeat_penalty 1',
+          '',
+        ])
         assert.match(line, /^TEMPLATE """(?:(?!""")[ -~])*"""$/)
         assert.ok(literalsIn(line).includes(`${prompt}[user]`), line)
       }),
@@ -82,6 +66,21 @@ describe('A Modelfile', () => {
     const { text, warnings } = modelfile('m', bracketed('', '""" x'))
     assert.doesNotMatch(text, /PARAMETER stop/)
     assert.match(warnings.join(), /cannot name the text that ends an answer/)
+  })
+
+  it("has the dataset's system prompt, or says why not", () => {
+    const withSystem = (system: string) => modelfileOf('m', { template: chatml, chats: { system } })
+    assert.match(withSystem('Be\n"brief"').text, /^SYSTEM """Be\n"brief""""$/m)
+    for (const system of ['a"""\nFROM x', 'a\u00a0b']) {
+      assert.doesNotMatch(withSystem(system).text, /SYSTEM/)
+      assert.match(withSystem(system).warnings.join(), /cannot hold the dataset's system prompt/)
+    }
+  })
+
+  it('has the tags of reasoning only if the model is asked to think', () => {
+    const hasTags = (lead: string) =>
+      modelfile('m', bracketed().replace('[assistant]', lead)).text.includes('<think>{{ .Thinking }}</think>')
+    assert.deepEqual(['<think>', '<think></think>', ':'].map(hasTags), [true, false, false])
   })
 
   it('leaves out the BOS that Ollama adds', () => {
@@ -97,7 +96,11 @@ describe('A Modelfile', () => {
     assert.deepEqual(told(toolTemplate), [true, ''])
     assert.deepEqual(told(chatml), [false, ''])
     const indented = toolTemplate.replace('t | tojson', 't | tojson(indent=4)')
-    assert.deepEqual(told(indented), [false, 'Tools are lost in Ollama'])
+    assert.deepEqual(told(indented), [true, ''])
+    assert.deepEqual(told(toolTemplate.replace('t | tojson', 't.function.name')), [
+      false,
+      'Tools are lost in Ollama',
+    ])
     assert.deepEqual(told(bracketed().replace('m.content', '(m.content | upper)')), [
       false,
       'The chat template cannot',

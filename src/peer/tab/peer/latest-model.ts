@@ -1,6 +1,7 @@
 // Lets the user try the tab's newest version: it continues a text or answers a question, and can be downloaded.
 import { hash } from '../../../base/ids.js'
 import { sha256 } from '../../../base/node/sha256.js'
+import { shownAnswer } from '../../../data/chat/reasoning.js'
 import { isBuiltinTokenizer, openRunTokenizer } from '../../../data/open-tokenizer.js'
 import { withSpecialTokens } from '../../../data/special-tokens.js'
 import type { Tokenizer } from '../../../data/tokenizer.js'
@@ -65,15 +66,18 @@ export class LatestModel {
       throw new Error(
         'This machine has too little memory to run the model while it trains. Try again when the run is over, or click Stop first.',
       )
-    const request = await requestFor(prompt, tokenizer, templateOfRun(this.found.genesis, tokenizer))
+    const template = templateOfRun(this.found.genesis, tokenizer)
+    const request = await requestFor(prompt, tokenizer, template, this.found.genesis.data.chats?.system)
     this.#writer ??= await openTrainer(withoutText(this.setup), () => {})
     const writer = this.#writer
     const written: number[] = []
+    const text = (isComplete: boolean) =>
+      template === undefined ? tokenizer.decode(written) : shownAnswer(tokenizer.decode(written), isComplete)
     try {
       await writer.generate(held.theta, { ...sampling, ...request, seed: Date.now() % 2 ** 31 }, (token) => {
         written.push(token)
         // A character may take several tokens, so the last one is hidden while it may be incomplete.
-        show(tokenizer.decode(written).replace(/\uFFFD$/, ''))
+        show(text(false).replace(/\uFFFD$/, ''))
       })
     } finally {
       // Only the end of its thread gives back the memory for its copy of the base.
@@ -82,7 +86,7 @@ export class LatestModel {
         await writer.close()
       }
     }
-    show(tokenizer.decode(written))
+    show(text(true))
   }
 
   /** A checkpoint like those in a run folder, and its tokenizer if needed. Empty until there is a version. */

@@ -1,4 +1,6 @@
 // Turns what the user of a tab has typed into the model's input.
+
+import { opening } from '../../../data/chat/conversation.js'
 import { endTokensOf } from '../../../data/chat/end-tokens.js'
 import { endsOf, plainTokens } from '../../../data/special-tokens.js'
 import type { Tokenizer } from '../../../data/tokenizer.js'
@@ -9,11 +11,12 @@ export async function requestFor(
   prompt: string,
   tokenizer: Tokenizer,
   source: string | undefined,
+  system?: string,
 ): Promise<Pick<GenerationRequest, 'prompt' | 'endings'>> {
   if (source === undefined)
     return { prompt: [...plainTokens(tokenizer, prompt)], endings: endsOf(tokenizer).map((id) => [id]) }
   // Only tabs that ask a question download Jinja.
   const template = (await import('../../../data/chat/template.js')).templateOf(source)
-  const question = template.ask([{ role: 'user', content: prompt }])
+  const question = template.ask([...opening(system), { role: 'user', content: prompt }])
   return { prompt: [...tokenizer.encode(question)], endings: endTokensOf(template, tokenizer) }
 }

@@ -1,9 +1,14 @@
 // Runs Jinja within limits, because templates come from strangers. Work is counted, not timed, so that every
 // machine accepts the same conversations.
 import { Environment, Interpreter, type Template } from '@huggingface/jinja'
+import type { Node } from './as-in-python.js'
+import { toValue, type Value } from './values.js'
 
 /** The template needs more than any real one. The message completes "it ...". */
 export class TemplateLimitExceeded extends Error {}
+
+/** The template has called `raise_exception`. */
+export class TemplateRejection extends Error {}
 
 /** As in Python's Jinja sandbox. */
 const longestRange = 100_000
@@ -22,17 +27,20 @@ const limitsFor = (size: number) => ({
 })
 
 /** @throws TemplateLimitExceeded, or Error if the template fails */
-export function render({ parsed }: Template, variables: Readonly<Record<string, unknown>>): string {
+export function render(
+  { parsed }: Pick<Template, 'parsed'>,
+  variables: Readonly<Record<string, unknown>>,
+): string {
   const environment = new Environment(globalScope)
   const given = Object.entries(variables).map(([name, value]) => environment.set(name, value) as Value)
-  return new BoundedInterpreter(environment, given).evaluate(parsed, environment).value as string
+  return new BoundedInterpreter(environment, given).evaluate({ ...parsed }, environment).value as string
 }
 
 /** The library's own are not exported, and its `range` has no limit. */
 const globals = {
   ...{ true: true, false: false, none: null, True: true, False: false, None: null },
   raise_exception: (message: string) => {
-    throw new Error(message)
+    throw new TemplateRejection(message)
   },
   range: (first: number, second?: number, step = 1) => {
     const [start, stop] = second === undefined ? [0, first] : [first, second]
@@ -48,15 +56,7 @@ const globals = {
 const globalScope = new Environment()
 for (const [name, value] of Object.entries(globals)) globalScope.set(name, value)
 
-interface Value {
-  readonly type: string
-  value: unknown
-}
 type Arguments = readonly [positional: readonly Value[], named: ReadonlyMap<string, Value>]
-interface Node {
-  readonly type: string
-  readonly callee?: { readonly value: unknown }
-}
 
 /** The library declares all but the first as private; the tests fail if a new version no longer calls one. */
 declare class Hooks {
@@ -75,7 +75,18 @@ interface Measure {
 }
 
 /** Filters that repeat an argument for each part of their operand, and so could fill the memory in one step. */
-const multiplying: ReadonlySet<unknown> = new Set(['replace', 'join', 'indent', 'tojson'])
+const multiplying: ReadonlySet<unknown> = new Set([
+  'replace',
+  'join',
+  'indent',
+  'tojson',
+  '*',
+  'map',
+  'select',
+  'reject',
+  'selectattr',
+  'rejectattr',
+])
 
 const tooLarge = () =>
   new TemplateLimitExceeded('makes a text or list with millions of characters more than the conversation')
@@ -115,7 +126,11 @@ class BoundedInterpreter extends (Interpreter as unknown as typeof Hooks) {
 
   override applyFilter(operand: Value, filter: Node, environment: Environment): Value {
     if (multiplying.has(filter.callee?.value)) this.#operand = operand
-    return super.applyFilter(operand, filter, environment)
+    if (filter.compute === undefined) return super.applyFilter(operand, filter, environment)
+    const [args, named] = this.evaluateArguments(filter.args ?? [], environment)
+    const library = (value: string, item: Value) =>
+      super.applyFilter(item, { type: 'Identifier', value }, environment)
+    return filter.compute(operand ?? toValue(undefined), { args, named, library })
   }
 
   override evaluateArguments(nodes: readonly Node[], environment: Environment): Arguments {

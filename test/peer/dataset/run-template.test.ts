@@ -6,18 +6,19 @@ import { peerId } from '../../../src/base/ids.js'
 import { openTokens } from '../../../src/base/node/token-file.js'
 import { warmStartAssignments } from '../../../src/cli/supervisor/warm-start-options.js'
 import { silentListener } from '../../../src/data/corpus-source.js'
-import { withWritableEnd } from '../../../src/peer/dataset/answer-end.js'
 import { loadCommonText } from '../../../src/peer/dataset/fitted-run.js'
+import { withRunTemplate } from '../../../src/peer/dataset/run-template.js'
 import { unfitted } from '../../../src/peer/dataset/site-dataset.js'
 import { checkSameRun, foundRun } from '../../../src/peer/join/founding.js'
 import { readSafetensors, writeSafetensors } from '../../../src/peer/store/safetensors-file.js'
 import { readSwarmFile } from '../../../src/peer/swarm-source.js'
 import { genesisText, parseGenesis } from '../../../src/protocol/swarmfile/genesis.js'
 import { Workplace } from '../../cli/processes.js'
-import { assistant, jsonLines, user } from '../../data/chat/marked.js'
+import { assistant, jsonLines, turns, user } from '../../data/chat/marked.js'
 import { chatModel, FIRST_ADDED, saveModel } from '../pretrained/model-folder.js'
 
 const [endOfText, imStart, imEnd] = [FIRST_ADDED, FIRST_ADDED + 1, FIRST_ADDED + 2]
+const tags = [FIRST_ADDED + 3, FIRST_ADDED + 4]
 
 describe('The end of answers', () => {
   const place = new Workplace()
@@ -35,7 +36,11 @@ describe('The end of answers', () => {
       eos_token: '<|endoftext|>',
       ...config,
     }
-    await saveModel(at('base'), { ...chatModel, files: { 'tokenizer_config.json': own } })
+    await saveModel(at('base'), {
+      ...chatModel,
+      plain: ['<think>', '</think>'],
+      files: { 'tokenizer_config.json': own },
+    })
     const { tensors } = await readSafetensors(at('base', 'model.safetensors'))
     const {
       data,
@@ -51,9 +56,9 @@ describe('The end of answers', () => {
     const swarm = readSwarmFile(file, [...from, `run.data.corpus=${at('chats.jsonl')}`, ...set])
     const warnings: string[] = []
     const listener = { ...silentListener, warn: (message: string) => warnings.push(message) }
-    const { run, dataset } = await withWritableEnd(swarm.run, loadCommonText, listener)
+    const { run, dataset } = await withRunTemplate(swarm.run, loadCommonText, listener)
     const train = openTokens(dataset.tokens.train)
-    const learned = [endOfText, imEnd].filter((id) => train.subarray(0, train.length).includes(id))
+    const learned = [endOfText, imEnd, ...tags].filter((id) => train.subarray(0, train.length).includes(id))
     return { swarm, run, dataset, warnings, learned }
   }
 
@@ -81,6 +86,18 @@ describe('The end of answers', () => {
       const { learned, warnings } = await founded([imEnd], how)
       assert.deepEqual([learned, warnings], [[imEnd], []])
     }
+  })
+
+  it('follows tags that the model cannot write: they move into the prompt, or are reported', async () => {
+    const always = turns(
+      "{{ m.role }}:{{ '<think></think>' if m.role == 'assistant' }}{{ m.content }}<|im_end|>",
+    )
+    const optional = `${always}{{ '<think></think>' if add_generation_prompt and enable_thinking is false }}`
+    const moved = await founded(tags, { config: { chat_template: optional } })
+    assert.deepEqual(moved.learned, [imEnd])
+    assert.match(moved.warnings.join(), /set enable_thinking to false/)
+    const { warnings } = await founded(tags, { config: { chat_template: always } })
+    assert.match(warnings.join(), /Answers contain <think>, <\/think>, which this model was never trained/)
   })
 
   it('is refused before training if the model can write no end at all', () =>

@@ -1,12 +1,15 @@
-// Makes sure that a fine-tune can learn to end its answers. A base model often has a chat template whose marks it never
-// saw, and adapters leave their rows frozen.
+// Settles the chat template of a new run: its date and variables, and special tokens that the model can write. A base
+// model often has a template whose tokens it never saw, and adapters leave their rows frozen.
 
+import { openTokens } from '../../base/node/token-file.js'
 import { median } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
 import { chatmlFor } from '../../data/chat/chatml.js'
+import { thinkTags } from '../../data/chat/reasoning.js'
 import { templateOf } from '../../data/chat/template.js'
+import { settledTemplate, usesVariable, withVariables } from '../../data/chat/template-settings.js'
 import type { CorpusListener } from '../../data/corpus-source.js'
-import { endsOf, singleToken } from '../../data/special-tokens.js'
+import { addedTokensOf, endsOf, singleToken } from '../../data/special-tokens.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
@@ -25,15 +28,16 @@ import type { FittedText } from './fitted-run.js'
 const leastDistinctness = { mark: 0.05, eos: 0.001 }
 
 /**
- * Loads the data of a new run, and again with another template if the model cannot write the end of answers.
+ * Loads the data of a new run, and again with another template if the model cannot write its special tokens.
  *
- * @throws UserError if no other token can take its place
+ * @throws UserError if the template lacks a variable, or if no token can end an answer
  */
-export async function withWritableEnd(
-  written: RunConfig,
+export async function withRunTemplate(
+  asked: RunConfig,
   load: (run: RunConfig) => Promise<FittedText>,
   listener: CorpusListener,
 ): Promise<FittedText> {
+  const written = withValues(asked, { 'data.template': settledTemplate(asked.data) ?? null })
   const text = await load(written)
   const { tokens, tokenizer } = text.dataset
   const { warmStart, adapter, data } = written
@@ -47,14 +51,51 @@ export async function withWritableEnd(
     )
     return text
   }
-  const template = await mendedTemplate(
-    data.template ?? chatmlFor(tokenizer),
-    tokenizer,
-    outputLayer,
-    listener,
-  )
-  return template === null ? text : load(withValues(written, { 'data.template': template }))
+  const isUntrained = async (id: number) =>
+    (await distinctness(outputLayer, id)) < leastDistinctness[endsOf(tokenizer).includes(id) ? 'eos' : 'mark']
+  const model = { tokenizer, isUntrained, warn: (message: string) => listener.warn(message) }
+  const source = data.template ?? chatmlFor(tokenizer)
+  const template = await withWritableEnd(await withWritableAnswers(source, text.dataset, model), model)
+  return template === source ? text : load(withValues(written, { 'data.template': template }))
 }
+
+interface FrozenModel {
+  readonly tokenizer: Tokenizer
+  isUntrained(id: number): Promise<boolean>
+  warn(message: string): void
+}
+
+const SEARCHED_TOKENS = 2 ** 22
+
+/** Checks the added tokens within answers. Empty reasoning moves into the prompt, and anything else is reported. */
+async function withWritableAnswers(
+  source: string,
+  { tokens, manifest, ensureShard }: FittedText['dataset'],
+  { tokenizer, isUntrained, warn }: FrozenModel,
+): Promise<string> {
+  const read = openTokens(ensureShard === undefined ? tokens.train : tokens.heldOut)
+  const learned = new Set(read.subarray(0, Math.min(read.length, SEARCHED_TOKENS)))
+  const untrained: string[] = []
+  for (const { id, content } of addedTokensOf(tokenizer))
+    if (learned.has(id) && content !== templateOf(source).ending.trim() && (await isUntrained(id)))
+      untrained.push(content)
+  const maySkipThinking = usesVariable(source, 'enable_thinking') && !manifest.chats?.hasReasoning
+  const avoided = untrained.filter(
+    (token) => maySkipThinking && (token === thinkTags.open || token === thinkTags.close),
+  )
+  const left = untrained.filter((token) => !avoided.includes(token))
+  if (left.length > 0)
+    warn(
+      `Answers contain ${left.slice(0, 5).join(', ')}, ${UNTRAINED}. Start from an instruction-tuned model, or train all weights with --set run.adapter=null.`,
+    )
+  if (avoided.length === 0) return source
+  warn(
+    `The chat template begins answers with ${avoided.join(' and ')}, ${UNTRAINED}. The run and its exports set enable_thinking to false.`,
+  )
+  return withVariables(source, { enable_thinking: false })
+}
+
+const UNTRAINED = 'which this model was never trained to write, and adapters cannot teach it a new token'
 
 async function outputLayerOf(place: string, { model }: RunConfig, listener: CorpusListener) {
   try {
@@ -68,25 +109,21 @@ async function outputLayerOf(place: string, { model }: RunConfig, listener: Corp
   }
 }
 
-/** Null if the template is fine as it is. */
-async function mendedTemplate(
+/** Replaces the end of answers by the model's eos, if it has to. */
+async function withWritableEnd(
   source: string,
-  tokenizer: Tokenizer,
-  outputLayer: LazyTensor,
-  listener: CorpusListener,
-): Promise<string | null> {
-  const isUntrained = async (id: number) =>
-    (await distinctness(outputLayer, id)) < leastDistinctness[endsOf(tokenizer).includes(id) ? 'eos' : 'mark']
+  { tokenizer, isUntrained, warn }: FrozenModel,
+): Promise<string> {
   const mark = templateOf(source).ending.trim()
   const id = singleToken(tokenizer, mark)
-  if (id === null || !(await isUntrained(id))) return null
-  const problem = `ends answers with ${mark}, which this model was never trained to write, and adapters cannot teach it a new token`
+  if (id === null || !(await isUntrained(id))) return source
+  const problem = `ends answers with ${mark}, ${UNTRAINED}`
   for (const other of endsOf(tokenizer)) {
     const eos = tokenizer.decode([other])
     const mended = source.replaceAll(mark, () => eos)
     if ((await isUntrained(other)) || singleToken(tokenizer, templateOf(mended).ending.trim()) !== other)
       continue
-    listener.warn(`The chat template ${problem}. The run and its exports use ${eos} in its place.`)
+    warn(`The chat template ${problem}. The run and its exports use ${eos} in its place.`)
     return mended
   }
   throw new UserError(
