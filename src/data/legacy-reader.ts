@@ -7,10 +7,10 @@ import { type ByteStream, continued, decompressedName, isCompressed, openBytes }
 import { type DocumentStream, type Rows, wholeDocument } from './formats/document.js'
 import type { Reading } from './formats/documents.js'
 import { strictUtf8 } from './formats/encoding.js'
-
 import { textsOfLines } from './formats/json-lines.js'
 import { textsOfList } from './formats/json-list.js'
 import { Records } from './formats/records.js'
+import { type ReaderVersion, readerOf } from './reader-versions.js'
 import { overrideTokenizer, type Tokenizer } from './tokenizer.js'
 
 /** All files except hidden and binary ones; all of them are for training. */
@@ -101,3 +101,7 @@ async function* withoutMark(bytes: ByteStream): ByteStream {
   const isMarked = [0xef, 0xbb, 0xbf].every((byte, i) => first.value[i] === byte)
   yield* continued(isMarked ? first.value.subarray(3) : first.value, bytes)
 }
+
+/** The tokenizer as this version of the reader applies it to the parts of a conversation. */
+export const asReadBy = (rules: ReaderVersion, tokenizer: Tokenizer): Tokenizer =>
+  readerOf(rules).followsPrompts ? tokenizer : overrideTokenizer(tokenizer, { encodesPartsAlone: true })

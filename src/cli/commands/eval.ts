@@ -10,6 +10,7 @@ import type { TokenArray, TokenFile } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import { builtinName, openTestText } from '../../data/corpus.js'
 import { silentListener } from '../../data/corpus-source.js'
+import { asReadBy } from '../../data/legacy-reader.js'
 import { currentReaderVersion, type ReaderVersion, readerOf } from '../../data/reader-versions.js'
 import { openTestSamples } from '../../data/samples/open-samples.js'
 import { maxBytesInMemory, textCacheFolder } from '../../data/text-builder.js'
@@ -120,7 +121,7 @@ interface Subject {
   readonly bytesPerToken?: number
 }
 
-/** A run from before reader version 5 learned class numbers, so class names would make all its answers wrong. */
+/** Answers have to be read as the run learned them, for example as class numbers. Version 4 suits all older runs. */
 async function rulesFor(checkpoint: string, io: CommandContext['io']): Promise<ReaderVersion> {
   const paths = runPaths(join(dirname(checkpoint), '..'))
   if (resolve(paths.checkpoints) !== resolve(dirname(checkpoint))) return currentReaderVersion
@@ -129,7 +130,7 @@ async function rulesFor(checkpoint: string, io: CommandContext['io']): Promise<R
     return null
   })
   const { learned, rules = 1 } = genesis?.data ?? {}
-  return learned === 'answers' && !readerOf(rules).knowsLayouts ? 4 : currentReaderVersion
+  return learned !== 'answers' ? currentReaderVersion : readerOf(rules).knowsLayouts ? rules : 4
 }
 
 async function openText(
@@ -152,7 +153,9 @@ async function openText(
   const tokens = await withProgress(io, `tokenizing ${source}`, (progress) =>
     keepTokens(
       text.length,
-      tokensOf(opened, [fullRange(opened)], tokenizer, (bytes) => progress(bytes / text.length)),
+      tokensOf(opened, [fullRange(opened)], asReadBy(rules, tokenizer), (bytes) =>
+        progress(bytes / text.length),
+      ),
     ),
   )
   if (opened.isApart) {

@@ -13,7 +13,7 @@ import {
   silentListener,
 } from '../../data/corpus-source.js'
 import { usualColumn } from '../../data/formats/columns.js'
-import { legacyTokenizer, withoutBos } from '../../data/legacy-reader.js'
+import { asReadBy, legacyTokenizer, withoutBos } from '../../data/legacy-reader.js'
 import { dataManifest, manifestDifference, nameOfTokens } from '../../data/manifest.js'
 import { openRunTokenizer, openTokenizer } from '../../data/open-tokenizer.js'
 import { currentReaderVersion, type ReaderVersion, readerOf } from '../../data/reader-versions.js'
@@ -22,7 +22,7 @@ import { openSharded } from '../../data/sharded-corpus.js'
 import { splitCorpus } from '../../data/split.js'
 import { summarize, summarizePart } from '../../data/summary.js'
 import { textCacheFolder } from '../../data/text-builder.js'
-import { overrideTokenizer, type Tokenizer } from '../../data/tokenizer.js'
+import type { Tokenizer } from '../../data/tokenizer.js'
 import { sampleConversations } from '../../protocol/inner/conversations.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
@@ -140,8 +140,7 @@ async function readDataset(
     const source = corpus === builtinName ? 'the built-in data' : corpus
     return { tokens: samples, tokenizer: null, manifest: dataManifest(samples, null), source }
   }
-  const own = await openRunTokenizer(data)
-  const given = readerOf(rules).followsPrompts ? own : overrideTokenizer(own, { encodesPartsAlone: true })
+  const given = asReadBy(rules, await openRunTokenizer(data))
   const present = readerOf(rules).usesSpecialTokens ? given : withoutBos(given)
   const found =
     corpus === builtinName ? null : await corpusSource({ ...data, corpus }, listener, rules, present)
