@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { settledTemplate } from '../../data/chat/template-settings.js'
 import type { CorpusListener } from '../../data/corpus-source.js'
 import { ofArgument } from '../../data/data-error.js'
@@ -21,6 +21,7 @@ import { fetchModelArgument } from '../model-argument.js'
 import { exampleTokens, type ShownToken, tokenLines } from '../output/example-tokens.js'
 import { warningOn, withProgress } from '../output/progress.js'
 import { addLayoutOptions, wholeNumber } from '../run-options.js'
+import { type Variables, variableArguments, withVariable } from '../template-variables.js'
 import { type DescribedModel, describeModel, tokenizerSetting } from '../trained-model.js'
 
 interface DataOptions extends DataLayout {
@@ -29,17 +30,6 @@ interface DataOptions extends DataLayout {
   readonly json: boolean
   readonly tokens?: number
   readonly variable?: Variables
-}
-
-type Variables = Readonly<Record<string, string | number | boolean>>
-
-function withVariable(assignment: string, others?: Variables): Variables {
-  const [, name, text] = /^([A-Za-z_]\w*)=(.{0,10000})$/s.exec(assignment) ?? []
-  if (name === undefined) throw new InvalidArgumentError('Expected NAME=VALUE.')
-  return {
-    ...others,
-    [name]: /^(true|false|-?(0|[1-9]\d{0,14})(\.\d+)?)$/i.test(text) ? JSON.parse(text.toLowerCase()) : text,
-  }
 }
 
 export function addData(program: Command, { io }: CommandContext): void {
@@ -93,7 +83,7 @@ export function addData(program: Command, { io }: CommandContext): void {
         data: { corpus, ...layoutOf(options), ...tokens, template, shards: 1 },
         model: { context: 1 },
       })
-      let look: CorpusSummary | null = null
+      let look = null as CorpusSummary | null
       const found = (one: CorpusSummary) => {
         look = one
       }
@@ -118,7 +108,7 @@ export function addData(program: Command, { io }: CommandContext): void {
       if (look !== null)
         io.stdout.write(
           json
-            ? `${JSON.stringify(Object.assign({}, look, { tokens: shown }))}\n`
+            ? `${JSON.stringify({ ...look, tokens: shown })}\n`
             : describe(look, corpus, options, trained, shown),
         )
     })
@@ -144,10 +134,6 @@ function describe(
   tokens?: readonly ShownToken[],
 ): string {
   const model = from === undefined ? [] : ['--from', from]
-  const variables = Object.entries(variable ?? {}).flatMap(([name, value]) => [
-    '--set',
-    `run.data.templateVariables.${name}=${JSON.stringify(value)}`,
-  ])
   const up = (columns: DataLayout) =>
     commandLine([
       'up',
@@ -156,7 +142,7 @@ function describe(
       corpus,
       ...layoutArguments(columns),
       ...model,
-      ...variables,
+      ...variableArguments(variable),
     ])
   const beginning = cleanLines(look.example.trim()).split('\n')
   return [
