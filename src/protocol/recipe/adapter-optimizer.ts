@@ -42,7 +42,10 @@ export function chooseAdapterOptimizer(
   weightGain = 0,
 ): FittedValues {
   const isBetter =
-    weightGain >= gains.fitted && suitsMuon(run) && packing !== undefined && isSmallSetOfFacts(packing, batch)
+    weightGain >= gains.fitted &&
+    suitsMuon(run) &&
+    packing !== undefined &&
+    hasFewShortAnswers(packing, batch)
   if (!isBetter && !whitensAdapters(run)) return {}
   return { 'inner.method': 'muon', ...(recipeChooses(run, 'inner.beta1') && { 'inner.beta1': momentum }) }
 }
@@ -58,9 +61,6 @@ export const suitsMuon = (run: RunConfig): boolean =>
   optimizerKeys.every((key) => recipeChooses(run, key)) &&
   allows(run, 'muon')
 
-/**
- * Muon gains by needing fewer repetitions, of which long answers and large datasets get few anyway. On labels it loses
- * accuracy with several machines, and others may join at any time.
- */
-const isSmallSetOfFacts = ({ labels, answerTokens, rows }: Packing, batch: number): boolean =>
-  !labels && answerTokens <= datasetLimits.answerTokens && rows / batch <= datasetLimits.stepsPerEpoch
+/** Muon gains by needing fewer repetitions, of which long answers and large datasets get few anyway. */
+const hasFewShortAnswers = ({ answerTokens, rows }: Packing, batch: number): boolean =>
+  answerTokens <= datasetLimits.answerTokens && rows / batch <= datasetLimits.stepsPerEpoch

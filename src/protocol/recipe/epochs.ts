@@ -58,7 +58,7 @@ export const planLabelEpochs = (steps: number): EpochPlan => ({
  * With Muon, adapters need this many epochs, and at least this many optimizer steps. Two epochs are often enough, but
  * the loss on facts first stays at chance for a time that depends on the seed.
  */
-export const whitenedRun = { epochs: 3, steps: 40 }
+export const whitenedRun = { epochs: 3, labelEpochs: 4, steps: 40 }
 
 /** Chooses the epochs of a run for its kind of data and its optimizer. @param steps those of one epoch */
 export function epochPlanOf(run: RunConfig, steps: number, packing: Packing | undefined): EpochPlan {
@@ -66,7 +66,10 @@ export function epochPlanOf(run: RunConfig, steps: number, packing: Packing | un
     ? planLabelEpochs(steps)
     : planEpochs(steps, packing?.answerTokens, run.adapter !== undefined)
   if (!whitensAdapters(run)) return plan
-  const needed = Math.max(whitenedRun.epochs, Math.round(whitenedRun.steps / steps))
+  const needed = Math.max(
+    packing?.labels ? whitenedRun.labelEpochs : whitenedRun.epochs,
+    Math.round(whitenedRun.steps / steps),
+  )
   return { steps, auto: Math.min(plan.auto, needed) }
 }
 

@@ -148,19 +148,21 @@ function nextEpochFactor(
  * noise of each worker's own gradient, so the mean of n workers needs a rate up to sqrt(n) times as high.
  */
 const splitPower = 0.4
+/** With Muon, the outer learning rate does part of that, so the power is lower. */
+const whitenedSplitPower = 0.3
 
 /** From an outer learning rate of 2 on, the model would diverge in the directions on which all workers agree. */
 const maxOuterRate = 1.6
 
 /**
  * Chooses the outer step of a split batch, and the factor on the inner learning rate. With Muon for adapters, the mean of
- * n workers' updates is about sqrt(n) times too short. The outer learning rate makes up for that as far as it can,
- * because larger local steps or outer momentum would overshoot.
+ * the workers' updates is much shorter than each. A high outer learning rate makes up for that, where outer momentum
+ * would overshoot.
  */
 function splitStepFor(run: RunConfig, machines: number) {
   if (!whitensAdapters(run)) return { outer: chooseOuterStep(machines), innerFactor: machines ** splitPower }
   const rate = toTwoDigits(Math.min(machines, maxOuterRate))
-  return { outer: { rate, momentum: 0 }, innerFactor: Math.sqrt(machines) / rate }
+  return { outer: { rate, momentum: 0 }, innerFactor: machines ** whitenedSplitPower }
 }
 
 /** Scales the settings so that workers that split a batch move about as far on the same data as a single worker. */

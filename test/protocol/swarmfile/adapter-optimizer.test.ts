@@ -31,7 +31,7 @@ describe('The optimizer of adapters', () => {
   const datasets: [string, Packing | undefined, string][] = [
     ['facts', facts, 'muon'],
     ['very few facts', { ...facts, rows: 3 }, 'muon'],
-    ['labels', labels, 'adamw'],
+    ['labels', labels, 'muon'],
     ['thousands of short answers', { ...facts, rows: 300 }, 'adamw'],
     ['long answers', { ...facts, answerTokens: 100 }, 'adamw'],
     ['plain text', undefined, 'adamw'],
@@ -79,14 +79,14 @@ describe('Adapters with Muon', () => {
   it('get a learning rate in proportion to small frozen weights', () =>
     assert.equal(innerRate({ ...modelOf(fitted(facts)), weightGain: 0.8 }, 40), 1e-3))
 
-  it('get three epochs or about 40 steps, but never more than with AdamW', () => {
+  it('get three epochs (four for labels) or about 40 steps, but never more than with AdamW', () => {
     const epochsOf = (packing: Packing) =>
       [2, 10, 29, 100, 1_000].map((steps) => epochPlanOf(runWith(muon), steps, packing).auto)
     assert.deepEqual(epochsOf(facts), [8, 4, 3, 3, 1])
-    assert.deepEqual(epochsOf(labels), [6, 4, 3, 3, 3])
+    assert.deepEqual(epochsOf(labels), [6, 4, 4, 4, 3])
   })
 
-  it('make up for averaging a split batch by the outer learning rate first, without momentum', () => {
+  it('make up for averaging a split batch by both learning rates, without momentum', () => {
     const tunings = [1, 2, 8].map((length) =>
       tuningFor({
         ...modelOf(fitted(facts, 'inner.split=true')),
@@ -99,8 +99,8 @@ describe('Adapters with Muon', () => {
       tunings.map(({ outerRate, momentum, innerRate }) => [outerRate, momentum, innerRate]),
       [
         [1, 0, 5e-3],
-        [1.6, 0, 4.4e-3],
-        [1.6, 0, 8.8e-3],
+        [1.6, 0, 6.2e-3],
+        [1.6, 0, 9.3e-3],
       ],
     )
   })

@@ -8,7 +8,7 @@ import type { PeerId } from '../../../base/ids.js'
 import { median, sum } from '../../../base/statistics.js'
 import type { Rates, RoundPlan } from '../../inner/round-plan.js'
 import { fastestSpeed } from '../../outer/dylu.js'
-import { recipeChooses, tunesOuter } from '../../recipe/choices.js'
+import { recipeChooses, tunesOuter, whitensAdapters } from '../../recipe/choices.js'
 import { warmupFor } from '../../recipe/fitting.js'
 import { type Horizon, horizonOf, roundsLeft } from '../../recipe/horizon.js'
 import { hasWindows, pacingOf } from '../../recipe/pacing.js'
@@ -288,11 +288,13 @@ export function ratesFor(
   const { localSteps } = tuning
   const innerRate = tuning.innerRate * rateFactorOf(text, setup) * stride
   const rounds = [openRounds, openRounds + span / localSteps] as const
-  // The founder sized a fine-tune's warm-up for its epochs. It is resized if time or versions end the run instead.
+  // The founder sized a fine-tune's warm-up for its epochs. It is resized if time or versions end the run instead,
+  // or if workers with Muon take far fewer steps than one alone.
   const fitsWarmup =
     setup.isWarm &&
     recipeChooses(setup.run, 'inner.warmupSteps') &&
-    (horizon?.by === 'time' || horizon?.by === 'versions')
+    horizon !== null &&
+    (horizon.by === 'time' || horizon.by === 'versions' || (tuning.split && whitensAdapters(setup.run)))
   return {
     ...ratesBetween(horizon, rounds, innerRate, setup.run),
     warmed: mostSteps(proposed) + openRounds * localSteps,

@@ -1,7 +1,7 @@
 // A member's part in validation: whether it can validate, at which versions it does, and how it reports the loss.
 
 import type { Version } from '../../../base/ids.js'
-import { recipeChooses } from '../../recipe/choices.js'
+import { recipeChooses, whitensAdapters } from '../../recipe/choices.js'
 import type { SiteDataset } from '../../recipe/site-shares.js'
 import { hasHeldOut } from '../../swarmfile/data-schema.js'
 import { isLoop } from '../../swarmfile/external.js'
@@ -63,11 +63,13 @@ export function isValidationDue(
 
 /**
  * Whether a version is due for the recipe's extra validation after a quarter of the first interval, which shows users
- * early whether the model learns. If the validator is busy then, the next quarter is used.
+ * early whether the model learns. If the validator is busy then, the next quarter is used. Runs with Muon for adapters
+ * are too short to need it.
  */
 function isEarlyCheck({ tuned, validation }: Replica['ledger'], run: RunConfig, version: Version): boolean {
   if (
     tuned === undefined ||
+    whitensAdapters(run) ||
     validation.last?.version !== 0 ||
     !recipeChooses(run, 'validation.everyVersions')
   )
