@@ -47,7 +47,10 @@ export function withVariables(source: string, variables: DataConfig['templateVar
       )
     const start = `{# skein #}{% set ${name} = `
     const others = template.split('\n').filter((line) => !line.startsWith(start))
-    return [`${start}${literalOf(value)} %}`, ...others].join('\n')
+    // A request may still turn thinking off. It may not turn it on, because llama.cpp and Ollama do so by default.
+    const assigned =
+      name === 'enable_thinking' && value === true ? `${name} | default(true)` : literalOf(value)
+    return [`${start}${assigned} %}`, ...others].join('\n')
   }, source)
 }
 

@@ -133,6 +133,14 @@ describe("A run's chat template", () => {
     assert.throws(() => withVariables('{{ tone }}', { ton: 1 }), /has no variable ton/)
   })
 
+  it('lets a request turn thinking off, but not on', () => {
+    const asked = (enable_thinking: boolean) =>
+      templateOf(withVariables('{{ enable_thinking }}', { enable_thinking })).ask([], undefined, {
+        enable_thinking: !enable_thinking,
+      })
+    assert.deepEqual([true, false].map(asked), ['False', 'False'])
+  })
+
   it('is blamed for its own errors', async () => {
     assert.match((await read('{{ nope() }}', chat)).account.join(), /the chat template has an error/)
     assert.match(

@@ -21,8 +21,9 @@ import { openStoredModel } from '../../../src/peer/checkpoints/stored-model.js'
 import { writeGgufModel } from '../../../src/peer/pretrained/gguf.js'
 import { Workplace } from '../../cli/processes.js'
 import { jsonLines } from '../../data/chat/marked.js'
+import { whyNoHub } from './hub.js'
 import { ollamaIn, programOf, Server, serveGguf, whyNoProgram } from './programs.js'
-import { publishedFamilies, publishedFolder, savePublished } from './published-families.js'
+import { isOnHub, publishedFamilies, publishedFolder, savePublished } from './published-families.js'
 import { fileOf, python, whyNoPython } from './python.js'
 
 const [system, user, assistant, tool] = ['system', 'user', 'assistant', 'tool'].map(
@@ -217,7 +218,9 @@ describe('The published chat template', function () {
         }
       }
       let model: Awaited<ReturnType<typeof prepare>>
-      before(async () => {
+      before(async function () {
+        const { tokenizer } = publishedFamilies[name]
+        if (isOnHub(tokenizer) && (await whyNoHub(tokenizer)) !== null) this.skip()
         model = await prepare()
       })
       // Each tokenizer takes hundreds of megabytes.
@@ -315,7 +318,8 @@ describe('The published chat template', function () {
         )
       })
 
-      if (writesCalls)
+      // Qwen3 stands for the two that write calls as it does.
+      if (writesCalls && !['qwen2.5', 'granite-4'].includes(name))
         it('is trained, and its answers, reasoning and calls arrive in their fields in Ollama (extended)', async () => {
           const skein = async (...args: string[]) => {
             const { code, stdout, stderr } = await place.run(...args)
