@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { stepCost } from '../../../src/protocol/inner/muon-work.js'
 import { chooseAdapterOptimizer } from '../../../src/protocol/recipe/adapter-optimizer.js'
 import { epochPlanOf } from '../../../src/protocol/recipe/epochs.js'
+import { batchShares } from '../../../src/protocol/recipe/global-batch.js'
 import { defaultSteps, innerRate, tuningFor } from '../../../src/protocol/recipe/tuning.js'
 import { withValues } from '../../../src/protocol/swarmfile/fitted.js'
 import type { Packing } from '../../../src/protocol/swarmfile/genesis.js'
@@ -99,9 +100,29 @@ describe('Adapters with Muon', () => {
       tunings.map(({ outerRate, momentum, innerRate }) => [outerRate, momentum, innerRate]),
       [
         [1, 0, 5e-3],
-        [1.6, 0, 6.2e-3],
-        [1.6, 0, 9.3e-3],
+        [1.6, 0, 6.6e-3],
+        [1.6, 0, 1.1e-2],
       ],
+    )
+  })
+
+  it('get a global batch that doubles with four times the data', () => {
+    const splitting = { fixed: 0.2, conversations: 8, isWhitened: true }
+    const shareOf = (batches: number) => batchShares([1, 1, 1, 1], batches, splitting)[0].share
+    assert.deepEqual([80, 320].map(shareOf), [0.5, 1])
+  })
+
+  it('are validated less often than with AdamW', () => {
+    const intervalOf = (run: RunConfig) =>
+      tuningFor({
+        ...modelOf(run),
+        workers: [{ speed: 1, overhead: 0 }],
+        pause: 0,
+        horizon: { by: 'epochs', done: 0, perRound: defaultSteps / 360 },
+      }).validateEvery
+    assert.deepEqual(
+      [runWith('inner.split=true'), fitted(labels, 'inner.split=true')].map(intervalOf),
+      [1, 4],
     )
   })
 
