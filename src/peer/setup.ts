@@ -216,6 +216,8 @@ export function peerSetup(
     tokensPerStep,
     epochPlan,
     ...(splitting && { splitting }),
+    // Validation uses float32 and computes the padding, so a batch takes about as long as a step of adapters.
+    ...(run.adapter && { validationSteps: Math.min(run.validation.batches, figures.heldOutBatches || 0) }),
     ...(weightGain && { weightGain }),
     // The same at every site, whatever its dataset is.
     newData: newData && (data.packing === undefined ? 'text' : 'answers'),

@@ -5,7 +5,7 @@ import { speedOf } from '../../protocol/core/leading/round-times.js'
 import { currentEpochPlan, currentStopRule, timeLimitOf } from '../../protocol/core/leading/stop.js'
 import { type LedgerState, presentMembers, presentWorkers } from '../../protocol/core/ledger/ledger.js'
 import type { EndForecast } from '../../protocol/core/reports.js'
-import type { PeerState } from '../../protocol/core/state.js'
+import type { PeerSetup, PeerState } from '../../protocol/core/state.js'
 import { teammatesIn } from '../../protocol/core/teams/grouping.js'
 import { stepsOfEpochs } from '../../protocol/recipe/epochs.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
@@ -34,7 +34,7 @@ export class Forecast {
     const turn = { state, at, date, effects: [] }
     const stop = currentStopRule(turn)
     const senders = presentWorkers(lead.proposed).length - teammatesIn(lead.proposed, setup.run)
-    const pace = this.#pace(lead.proposed, senders, at, (lead.proposed.tuned?.tuning ?? setup.run).localSteps)
+    const pace = this.#pace(lead.proposed, senders, at, setup)
     const { version, steps, at: markedAt } = this.#latest ?? { ...lead.proposed, at }
     // The rounds that are under way count as far as they should be by now, but not further than their end.
     const underWayMs = pace === null ? 0 : Math.min(at - markedAt, senders / pace.version)
@@ -46,11 +46,13 @@ export class Forecast {
       [stop.tokens && stop.tokens / setup.tokensPerStep, steps, pace?.steps],
     ]
     const isHalted = senders <= 0 && presentMembers(lead.proposed).some(({ paused }) => paused)
+    // Before the first round has ended, the initial model has yet to be validated, and to answer its questions.
+    const baselineMs = version === 0 && pace?.steps ? (2 * (setup.validationSteps ?? 0)) / pace.steps : 0
     const counted: number[] = []
     for (const [limit, done = 0, perMs] of limits) {
       if (limit === undefined || isHalted) continue
       if (!perMs) return null
-      counted.push(Math.max(0, (limit - done) / perMs - underWayMs))
+      counted.push(Math.max(0, (limit - done) / perMs + baselineMs - underWayMs))
     }
     const timeMs = timeLimitOf(turn)?.leftMs ?? Number.POSITIVE_INFINITY
     const leftMs = Math.min(timeMs, ...counted)
@@ -64,7 +66,7 @@ export class Forecast {
   }
 
   /** @param senders versions in a round: the machines of a team make one together */
-  #pace(ledger: LedgerState, senders: number, at: number, localSteps: number): Work | null {
+  #pace(ledger: LedgerState, senders: number, at: number, setup: PeerSetup): Work | null {
     const { version, steps, term, open } = ledger
     const workers = presentWorkers(ledger)
     const roster = [term, ...workers.map(({ id }) => id)].join()
@@ -80,13 +82,21 @@ export class Forecast {
     this.#latest = latest
     if (at - since.at < firstLookMs) return null
     const ms = latest.at - since.at
-    if (ms === 0) return plannedPace(ledger, senders, localSteps)
+    if (ms === 0) return plannedPace(ledger, senders, setup)
     return { version: (latest.version - since.version) / ms, steps: (latest.steps - since.steps) / ms }
   }
 }
 
-/** The pace that the speeds of the workers promise, if nobody ever waited; null while one is unknown. */
-function plannedPace(ledger: LedgerState, senders: number, localSteps: number): Work | null {
+/** The pace that the speeds of the workers promise, if they only trained and validated; null while one is unknown. */
+function plannedPace(
+  ledger: LedgerState,
+  senders: number,
+  { run, validationSteps = 0 }: PeerSetup,
+): Work | null {
+  const { localSteps, validateEvery } = ledger.tuned?.tuning ?? {
+    ...run,
+    validateEvery: run.validation.everyVersions,
+  }
   const rounds = [...ledger.open.values()].filter(({ steps }) => steps > 0)
   const paces: Work[] = []
   for (const worker of presentWorkers(ledger)) {
@@ -99,8 +109,8 @@ function plannedPace(ledger: LedgerState, senders: number, localSteps: number): 
       steps: (speed * (worker.batch?.share ?? 1)) / 1000,
     })
   }
-  return {
-    version: senders * mean(paces.map(({ version }) => version)),
-    steps: sum(paces.map(({ steps }) => steps)),
-  }
+  const version = senders * mean(paces.map(({ version }) => version))
+  const steps = sum(paces.map(({ steps }) => steps))
+  const slowdown = 1 + (validationSteps * version) / steps / validateEvery
+  return { version: version / slowdown, steps: steps / slowdown }
 }

@@ -64,6 +64,8 @@ export interface PeerSetup {
   readonly knowsInitialModel?: boolean
   /** Set if workers split a global batch. */
   readonly splitting?: Splitting
+  /** About how many local steps a validation costs, if that matters for the forecast of the end. */
+  readonly validationSteps?: number
   /** Number of parameters in the model. */
   readonly parameters: number
   /** True if the run started from a trained model. */

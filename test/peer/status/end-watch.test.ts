@@ -35,6 +35,20 @@ describe('The forecast of a leader', () => {
     }
   })
 
+  it('includes the validations of a fine-tune from the start', () => {
+    const driven = leading({ stop: { versions: 10 }, localSteps: 100, validation: { everyVersions: 2 } })
+    const forecast = new Forecast()
+    const leftMs = () =>
+      forecast.outlook(
+        { ...driven.state, setup: { ...driven.state.setup, validationSteps: 20 } },
+        driven.at,
+        driven.at,
+      )?.leftMs
+    leftMs()
+    driven.advanceTime(3_000)
+    assert.equal(leftMs(), 110_000 + 4_400 - 3_000)
+  })
+
   it('goes by the real pace once there is one', () => {
     const { driven, outlook } = run({ versions: 20 })
     for (let round = 0; round < 4; round++) {
