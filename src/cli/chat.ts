@@ -63,8 +63,10 @@ async function printAnswer(
   const stream = new AnswerStream(tokenizer)
   let answer = ''
   const show = (text: string) => {
-    answer += text
-    io.stdout.write(cleanLines(text))
+    // Models often begin with a space or an empty line.
+    const shown = answer === '' ? text.trimStart() : text
+    answer += shown
+    io.stdout.write(cleanLines(shown))
   }
   await trainer.generate(theta, { ...order, prompt, endings }, (token) => show(stream.add(token)))
   show(stream.end())

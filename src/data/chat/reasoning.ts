@@ -7,7 +7,7 @@ export const opensReasoning = (prompt: string): boolean => prompt.trimEnd().ends
 export const closesReasoning = (prompt: string): boolean => prompt.trimEnd().endsWith(thinkTags.close)
 
 /**
- * An answer as people should see it, without leading whitespace or the tags of empty reasoning.
+ * An answer as people should see it, without the tags of empty reasoning.
  *
  * @param isComplete if false, a text that may still turn into such tags is held back
  */
@@ -16,5 +16,5 @@ export function shownAnswer(text: string, isComplete = true): string {
   const answer = text.trimStart()
   const inside = answer.startsWith(open) ? answer.slice(open.length).trimStart() : answer
   if (inside.startsWith(close)) return inside.slice(close.length).trimStart()
-  return !isComplete && (open.startsWith(answer) || close.startsWith(inside)) ? '' : answer
+  return !isComplete && (open.startsWith(answer) || close.startsWith(inside)) ? '' : text
 }

@@ -192,7 +192,7 @@ describe('Reading conversations', () => {
 })
 
 describe('An answer is shown', () => {
-  const kept = ['<think>Hm.</think>Geese.', '<b>', '<', '</th']
+  const kept = ['<think>Hm.</think>Geese.', ' <b>', '<', '</th']
   for (const [text, shown] of [
     ['<think>\n\n</think>\n\nGeese.', 'Geese.'],
     ['\n</think> Geese.', 'Geese.'],
