@@ -45,7 +45,9 @@ export function chooseAdapterOptimizer(
     weightGain >= gains.fitted &&
     suitsMuon(run) &&
     packing !== undefined &&
-    hasFewShortAnswers(packing, batch)
+    hasFewShortAnswers(packing, batch) &&
+    // On labels, Muon loses a few points of accuracy when many machines share the run.
+    !(packing.labels && run.startPeers > 1)
   if (!isBetter && !whitensAdapters(run)) return {}
   return { 'inner.method': 'muon', ...(recipeChooses(run, 'inner.beta1') && { 'inner.beta1': momentum }) }
 }

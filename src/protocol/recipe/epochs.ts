@@ -58,7 +58,7 @@ export const planLabelEpochs = (steps: number): EpochPlan => ({
  * With Muon, adapters need this many epochs, and at least this many optimizer steps. Two epochs are often enough, but
  * the loss on facts first stays at chance for a time that depends on the seed.
  */
-const whitenedRun = { epochs: 3, labelEpochs: 4, steps: 40 }
+export const whitenedRun = { epochs: 3, labelEpochs: 4, steps: 40 }
 
 /** Chooses the epochs of a run for its kind of data and its optimizer. @param steps those of one epoch */
 export function epochPlanOf(run: RunConfig, steps: number, packing: Packing | undefined): EpochPlan {

@@ -10,6 +10,7 @@ import type { Packing } from '../swarmfile/genesis.js'
 import { innerSchema } from '../swarmfile/inner-schema.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import { whitensAdapters } from './choices.js'
+import { whitenedRun } from './epochs.js'
 
 /** The properties of a dataset that limit how finely its batches can be split. */
 export interface Splitting {
@@ -37,8 +38,6 @@ export const splittingOf = ({ fill, conversations, rows }: Packing, run: RunConf
 const criticalSteps = 75
 /** Adapters need about this many sequential steps, whatever their batch size. */
 export const minSequentialSteps = 120
-/** With Muon, the global batch grows with the square root of the run's length, and is 1 for this many batches. */
-const whitenedBatches = 20
 /** Even the shortest run may use a global batch of this size, which has a conversation for each of eight machines. */
 const minGlobalBatch = 1.25
 /** A machine below this fraction of the fastest speed gets no share, as its contributions cost more than they add. */
@@ -64,7 +63,7 @@ export const smallestBatch = (splitting: Splitting): BatchShare =>
  *
  * With n machines, a global batch G and a fixed cost f, a step takes f + (1 - f) G / n. Reaching a given loss takes
  * 1 + C / G times the minimum number of steps, where C is the critical batch size (arXiv 1812.06162). The product of
- * the two is smallest at G = sqrt(C n f / (1 - f)). With Muon, G is as large as the run's length allows.
+ * the two is smallest at G = sqrt(C n f / (1 - f)). With Muon, only the number of sequential steps limits G.
  *
  * @param speeds each machine's speed with full batches, in any unit. Earlier machines have priority.
  * @param batches the total number of full batches in the run
@@ -74,7 +73,7 @@ export function batchShares(speeds: readonly number[], batches: number, splittin
   const minShare = minShareOf(splitting)
   const maxGlobalBatch = Math.max(
     minGlobalBatch,
-    isWhitened ? Math.sqrt(batches / whitenedBatches) : batches / minSequentialSteps,
+    batches / (isWhitened ? whitenedRun.steps : minSequentialSteps),
   )
   const fastest = Math.max(...speeds)
   let taken = 0

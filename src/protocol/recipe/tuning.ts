@@ -148,28 +148,32 @@ function nextEpochFactor(
  * noise of each worker's own gradient, so the mean of n workers needs a rate up to sqrt(n) times as high.
  */
 const splitPower = 0.4
+/** With Muon, the outer learning rate does part of that, so the power is lower. */
+const whitenedSplitPower = 0.3
 
 /** From an outer learning rate of 2 on, the model would diverge in the directions on which all workers agree. */
 const maxOuterRate = 1.6
 
 /**
- * Chooses the outer step of a split batch. With Muon for adapters, the mean of the workers' updates is much shorter than
- * each. A high outer learning rate makes up for that, where outer momentum would overshoot.
+ * Chooses the outer step of a split batch, and the factor on the inner learning rate. With Muon for adapters, the mean of
+ * the workers' updates is much shorter than each. A high outer learning rate makes up for that, where outer momentum
+ * would overshoot.
  */
-const splitOuterStep = (run: RunConfig, machines: number) =>
-  whitensAdapters(run)
-    ? { rate: toTwoDigits(Math.min(machines, maxOuterRate)), momentum: 0 }
-    : chooseOuterStep(machines)
+function splitStepFor(run: RunConfig, machines: number) {
+  if (!whitensAdapters(run)) return { outer: chooseOuterStep(machines), innerFactor: machines ** splitPower }
+  const rate = toTwoDigits(Math.min(machines, maxOuterRate))
+  return { outer: { rate, momentum: 0 }, innerFactor: machines ** whitenedSplitPower }
+}
 
 /** Scales the settings so that workers that split a batch move about as far on the same data as a single worker. */
 function tuneForSplitBatch(facts: RunFacts, length: number, epochFactor: number) {
   const { run, workers } = facts
   const batches = batchesOf(workers)
   const globalBatch = sum(batches)
-  const alone = innerRate(facts, length * globalBatch)
+  const alone = innerRate(facts, whitensAdapters(run) ? length : length * globalBatch)
   const machines = globalBatch / Math.max(...batches)
-  const outer = splitOuterStep(run, machines)
-  const factor = recipeChooses(run, 'inner.learningRate') ? machines ** splitPower : 1
+  const { outer, innerFactor } = splitStepFor(run, machines)
+  const factor = recipeChooses(run, 'inner.learningRate') ? innerFactor : 1
   const stride = (factor * outer.rate) / (1 - outer.momentum)
   const { weightDecay } = run.inner
   return {

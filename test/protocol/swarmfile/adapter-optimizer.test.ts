@@ -12,7 +12,13 @@ import { parseSwarmFile } from '../../../src/protocol/swarmfile/parse.js'
 import type { RunConfig } from '../../../src/protocol/swarmfile/run-schema.js'
 import { small } from './swarm-files.js'
 
-const fineTune = ['recipe=auto', 'model={ kind: llama, preset: smol-135m }', 'warmStart=x', 'adapter={}']
+const fineTune = [
+  'recipe=auto',
+  'model={ kind: llama, preset: smol-135m }',
+  'warmStart=x',
+  'adapter={}',
+  'startPeers=1',
+]
 const runWith = (...set: string[]) =>
   parseSwarmFile(
     small,
@@ -52,6 +58,12 @@ describe('The optimizer of adapters', () => {
     'data.at=home',
   ])
     it(`stays AdamW with run.${set}`, () => assert.deepEqual(fitted(facts, set), runWith(set)))
+
+  it('stays AdamW for labels if several machines start together', () =>
+    assert.deepEqual(
+      [facts, labels].map((one) => fitted(one, 'startPeers=4').inner.method),
+      ['muon', 'adamw'],
+    ))
 
   it('stays AdamW if the frozen weights are small, or were not measured', () => {
     for (const gain of [0.62, undefined])
@@ -100,16 +112,16 @@ describe('Adapters with Muon', () => {
       tunings.map(({ outerRate, momentum, innerRate }) => [outerRate, momentum, innerRate]),
       [
         [1, 0, 5e-3],
-        [1.6, 0, 6.6e-3],
-        [1.6, 0, 1.1e-2],
+        [1.6, 0, 6.2e-3],
+        [1.6, 0, 9.3e-3],
       ],
     )
   })
 
-  it('get a global batch that doubles with four times the data', () => {
+  it('get as large a global batch as leaves 40 steps', () => {
     const splitting = { fixed: 0.2, conversations: 8, isWhitened: true }
     const shareOf = (batches: number) => batchShares([1, 1, 1, 1], batches, splitting)[0].share
-    assert.deepEqual([80, 320].map(shareOf), [0.5, 1])
+    assert.deepEqual([80, 160].map(shareOf), [0.5, 1])
   })
 
   it('are validated less often than with AdamW', () => {
