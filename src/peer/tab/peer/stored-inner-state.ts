@@ -20,8 +20,11 @@ interface StoredFile extends FileSystemFileHandle {
   createSyncAccessHandle(): Promise<Handle>
 }
 
-/** The file begins with the number of updates, which is 0 while the rest is being written. */
-const HEAD = Float64Array.BYTES_PER_ELEMENT
+/**
+ * The file has room for two states, which are written in turns, so a reload during a write keeps the earlier one. It
+ * begins with the number of updates and the place of the latest complete state.
+ */
+const HEAD = 2 * Float64Array.BYTES_PER_ELEMENT
 
 export class StoredInnerState {
   #savedMs = Number.NEGATIVE_INFINITY
@@ -43,25 +46,32 @@ export class StoredInnerState {
 
   /** @param parameters number of parameters. Returns null if there is no complete state for a model of this size. */
   load(parameters: number): InnerState | null {
-    const header = new Float64Array(1)
     const [m, v] = [new Float32Array(parameters), new Float32Array(parameters)]
-    if (this.handle.getSize() !== HEAD + m.byteLength + v.byteLength) return null
+    if (this.handle.getSize() !== HEAD + 2 * (m.byteLength + v.byteLength)) return null
+    const [updates, at] = this.#header()
+    this.handle.read(m, { at })
+    this.handle.read(v, { at: at + m.byteLength })
+    return updates > 0 ? { m, v, updates } : null
+  }
+
+  #header(): Float64Array {
+    const header = new Float64Array(2)
     this.handle.read(header, { at: 0 })
-    this.handle.read(m, { at: HEAD })
-    this.handle.read(v, { at: HEAD + m.byteLength })
-    return header[0] > 0 ? { m, v, updates: header[0] } : null
+    return header
   }
 
   save({ m, v, updates }: InnerState): void {
     const nowMs = performance.now()
     if (nowMs - this.#savedMs < everyMs) return
     try {
-      this.handle.write(Float64Array.of(0), { at: 0 })
-      this.handle.write(m, { at: HEAD })
-      this.handle.write(v, { at: HEAD + m.byteLength })
-      this.handle.truncate(HEAD + m.byteLength + v.byteLength)
+      const bytes = m.byteLength + v.byteLength
+      if (this.handle.getSize() !== HEAD + 2 * bytes) this.handle.truncate(0)
+      this.handle.truncate(HEAD + 2 * bytes)
+      const at = this.#header()[1] === HEAD ? HEAD + bytes : HEAD
+      this.handle.write(m, { at })
+      this.handle.write(v, { at: at + m.byteLength })
       this.handle.flush()
-      this.handle.write(Float64Array.of(updates), { at: 0 })
+      this.handle.write(Float64Array.of(updates, at), { at: 0 })
     } catch {
       // Storage is full. After a reload the tab starts with a new state, which costs a few steps.
     }
