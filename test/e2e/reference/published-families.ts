@@ -44,7 +44,8 @@ const lfm = {
     eos: '<|im_end|>',
     capabilities: 'tools',
   },
-  added: '<|im_start|> <|im_end|> <|tool_call_start|> <|tool_call_end|>',
+  // Ollama's parser removes <think> only if it arrives as one token.
+  added: '<|im_start|> <|im_end|> <|tool_call_start|> <|tool_call_end|> <think> </think>',
 }
 
 /** By the name of the template's file. */
