@@ -3,6 +3,10 @@ import assert from 'node:assert/strict'
 import { ChatTemplate } from '../../../src/data/chat/template.js'
 
 const cases = [
+  [
+    "[2.5 | round, 3.5 | round, 0.125 | round(2), 2.675 | round(2), 7 | round, 1.21 | round(1, 'ceil')]",
+    '[2.0, 4.0, 0.12, 2.67, 7, 1.3]',
+  ],
   ['none', 'None'],
   ['true', 'True'],
   ['nope', ''],

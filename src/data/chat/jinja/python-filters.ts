@@ -100,6 +100,16 @@ export const pythonFilters: ReadonlyMap<string, Filter> = new Map(
       const path = named.get('attribute')
       return toValue(sum(itemsOf(operand).map((item) => numberIn(path ? attributeOf(item, path) : item))))
     },
+    round: (operand, { args, named }) => {
+      const digits = numberIn(args[0] ?? named.get('precision') ?? toValue(0))
+      const method = str(args[1] ?? named.get('method') ?? missing)
+      const [value, scale] = [numberIn(operand), 10 ** digits]
+      if (method === 'ceil' || method === 'floor') return asFloat(Math[method](value * scale) / scale)
+      // Python rounds an exact tie to the even digit, and `toFixed` away from zero.
+      const isTie = Math.abs(value * 2 ** (digits + 1)) % 2 === 1
+      const rounded = isTie ? (2 * Math.round((value * scale) / 2)) / scale : Number(value.toFixed(digits))
+      return (isFloat(operand) ? asFloat : toValue)(rounded)
+    },
     'default d': (operand, { args: [fallback = toValue(''), ifFalse], named }) =>
       isTruthy(ifFalse ?? named.get('boolean') ?? missing) && !isTruthy(operand)
         ? fallback
