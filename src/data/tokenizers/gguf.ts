@@ -3,6 +3,7 @@ import * as z from 'zod'
 import { memoized } from '../../base/memoized.js'
 import { dataError } from '../data-error.js'
 import type { Tokenizer } from '../tokenizer.js'
+import { mergesOtherwiseInOllama } from './tied-merges.js'
 
 export interface GgufTokenizer {
   /** llama.cpp's name for the way it splits a text. */
@@ -230,6 +231,7 @@ const differences = {
     'llama.cpp treats whitespace after special tokens differently from this tokenizer, so a message may begin with other tokens there.',
   marks:
     'Ollama 0.24 splits words at combining marks, unlike this tokenizer, so some prompts get other tokens there.',
+  ties: 'Ollama 0.24 splits a run of equal characters, such as }}}, at another place than this tokenizer, so some prompts get other tokens there.',
   composition:
     'Some accents are separate characters in this dataset. The tokenizer composes them, but llama.cpp and Ollama do not, so send them text in NFC.',
   unsupported:
@@ -261,7 +263,11 @@ export function tokenDifferenceIn(prompt: string, tokenizer: Tokenizer): string 
   if (approximated.includes(bytes.pre_tokenizer) && /\p{M}|(?![A-Z])\p{Lu}/u.test(prompt))
     return differences.pattern
   if (bytes.pre_tokenizer === 'qwen35' && /\p{M}/u.test(prompt)) return differences.marks
-  return bytes.normalizer && prompt.normalize() !== prompt ? differences.composition : undefined
+  if (bytes.normalizer && prompt.normalize() !== prompt) return differences.composition
+  // Ollama tokenizes for Qwen3, Qwen3.5 and LFM2 itself. These tokens tell them from the models that share their patterns.
+  const telltale = bytes.pre_tokenizer.startsWith('qwen') ? '<think>' : '<|tool_call_start|>'
+  const isOllamas = added.some(({ content }) => content === telltale)
+  return isOllamas && mergesOtherwiseInOllama(prompt, tokenizer) ? differences.ties : undefined
 }
 
 function supported<Data>(style: z.ZodType<Data>, json: unknown): Data {

@@ -41,6 +41,10 @@ const cases = [
   ["[[1]] | map('tojson') | first", '[1]'],
   ["[[3, 1] | min, [3, 1] | max, [3, 1] | sum, 'ab' | last, {'k': 1} | list]", "[1, 3, 4, 'b', ['k']]"],
   ["'-' * 3 ~ 2 * 1.5", '---3.0'],
+  ["'%s %r %04d %.2f %-3s|%%' | format(none, 'a', -7, 0.125, 'b')", "None 'a' -007 0.12 b  |%"],
+  ["'%(a)s' | format(a=[1])", '[1]'],
+  ["[{'a': 'y'}, {'a': 'X'}, {'a': 'x'}] | groupby('a') | map('first') | list", "['X', 'y']"],
+  ["([{'a': 2}, {'a': 10}, {'a': 2}] | groupby('a') | first).list", "[{'a': 2}, {'a': 2}]"],
 ]
 
 describe('A chat template, as in Python,', () => {

@@ -44,7 +44,7 @@ const lfm = {
     eos: '<|im_end|>',
     capabilities: 'tools',
   },
-  // Ollama's parser removes <think> only if it arrives as one token.
+  // LFM2 has these as tokens, according to Ollama's convert/tokenizer_test.go.
   added: '<|im_start|> <|im_end|> <|tool_call_start|> <|tool_call_end|> <think> </think>',
 }
 

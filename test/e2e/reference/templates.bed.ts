@@ -232,6 +232,8 @@ describe('The published chat template', function () {
         assert.deepEqual([what, ...spelled(theirs)], [what, ...spelled(ours)], what)
       const hasOtherTokens = (what: string, program = '') =>
         differs?.[0] === what && differs[1].includes(program)
+      // The tools of LFM2 end in `}}}]`. Any other family fails if it gets this warning.
+      const isOfTies = (warning: string) => name.startsWith('lfm2') && warning.includes('equal characters')
       const hasOtherText = (what: string) => capabilities !== '' && what === 'a schema that Ollama changes'
 
       it('has only the answer learned, and reports what it cannot write or what will differ', () => {
@@ -249,7 +251,7 @@ describe('The published chat template', function () {
             /^((<think>)?\s*(It is cold\.)?\s*<\/think>)?\s*Geese do\. ?<[^<>]+>$/,
           )
           assert.equal(
-            found.warnings.length,
+            found.warnings.filter((warning) => !isOfTies(warning)).length,
             Number(hasOtherText(what) || hasOtherTokens(what)),
             `${what}: ${found.warnings}`,
           )
@@ -293,14 +295,12 @@ describe('The published chat template', function () {
         const { startOfText } = model.tokenizer
         const hasBos = model.kept[0].prompt[0] === startOfText
         const bos = hasBos ? model.tokenizer.decode([startOfText!]) : ''
-        for (const { what, request, prompt } of model.kept.filter(
+        for (const { what, request, prompt, found } of model.kept.filter(
           ({ request }) => capabilities || !request.tools,
         )) {
           const written = await rendered(request)
           assert.equal(bos + written, ollamaPrompt(layoutOf(template), request))
-          if (hasOtherText(what) || hasOtherTokens(what, 'Ollama')) continue
-          // Ollama 0.24 breaks ties between equal merges arbitrarily, here in `}}}]`. skein cannot foresee that.
-          if (name.startsWith('lfm2') && request.tools) continue
+          if (hasOtherText(what) || hasOtherTokens(what, 'Ollama') || found.warnings.some(isOfTies)) continue
           // Only `context` tells Ollama's tokens. It lacks the BOS, and goes on with the answer, which the eos keeps apart.
           const { context, prompt_eval_count } = await post('generate', name, {
             prompt: written + eos,

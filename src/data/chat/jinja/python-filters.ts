@@ -1,7 +1,7 @@
 // The filters, tests and operators that the Jinja library lacks, or computes differently from Python's Jinja.
 import { Environment } from '@huggingface/jinja'
 import { sum } from '../../../base/statistics.js'
-import { areEqual, isTruthy, itemsOf, str, toList, toValue, type Value } from './values.js'
+import { areEqual, isTruthy, itemsOf, repr, str, toList, toValue, type Value } from './values.js'
 
 export interface FilterCall {
   readonly args: readonly Value[]
@@ -86,6 +86,53 @@ const extreme =
       missing,
     )
 
+/** Python rounds an exact tie to the even digit, and `toFixed` away from zero. */
+function rounded(value: number, digits: number): number {
+  const isTie = Math.abs(value * 2 ** (digits + 1)) % 2 === 1
+  return isTie ? (2 * Math.round((value * 10 ** digits) / 2)) / 10 ** digits : Number(value.toFixed(digits))
+}
+
+/** Python's `%` on a text. A width has at most two digits, so that it cannot fill the memory. */
+const format: Filter = (operand, { args, named }) => {
+  let used = 0
+  const convert = (whole: string, key: string, flag: string, width: string, digits: string, type: string) => {
+    if (whole === '%%') return '%'
+    const value = key === undefined ? args[used++] : named.get(key)
+    if (value === undefined || !/[srdif]/.test(type)) throw new Error(`format cannot fill in ${whole}`)
+    const places = Number(digits ?? 6)
+    const text = /[sr]/.test(type)
+      ? (type === 's' ? str : repr)(value).slice(0, digits === undefined ? undefined : places)
+      : type === 'f'
+        ? rounded(numberIn(value), places).toFixed(places)
+        : String(Math.trunc(numberIn(value)))
+    if (flag === '0' && /[dif]/.test(type)) return text.padStart(Number(width), '0').replace(/^(0+)-/, '-$1')
+    return flag === '-' ? text.padEnd(Number(width)) : text.padStart(Number(width))
+  }
+  return toValue(str(operand).replace(/%(?:\((\w+)\))?([-0]?)(\d{0,2})(?:\.(\d\d?))?(.?)/g, convert))
+}
+
+/** Gives sorted pairs of a value and the items that have it. Texts are compared without regard to case. */
+const groupby: Filter = (operand, { args, named }) => {
+  const path = args[0] ?? named.get('attribute')
+  const groups = new Map<string | number, [Value, Value[]]>()
+  for (const item of itemsOf(operand)) {
+    const value = orElse(attributeOf(item, path), named.get('default') ?? missing)
+    const key = typeof value.value === 'number' ? value.value : str(value).toLowerCase()
+    if (!groups.has(key)) groups.set(key, [value, []])
+    groups.get(key)![1].push(item)
+  }
+  const sorted = [...groups].sort(([a], [b]) => (a < b ? -1 : 1))
+  return toList(
+    sorted.map(([, [grouper, items]]) => {
+      const fields = { grouper, list: toList(items) }
+      // The library looks up the attributes of a list in `builtins`.
+      return Object.defineProperty(toList(Object.values(fields)), 'builtins', {
+        value: new Map(Object.entries(fields)),
+      })
+    }),
+  )
+}
+
 export const pythonFilters: ReadonlyMap<string, Filter> = new Map(
   named<Filter>({
     string: (operand) => (typeof operand.value === 'string' ? operand : toValue(str(operand))),
@@ -105,10 +152,7 @@ export const pythonFilters: ReadonlyMap<string, Filter> = new Map(
       const method = str(args[1] ?? named.get('method') ?? missing)
       const [value, scale] = [numberIn(operand), 10 ** digits]
       if (method === 'ceil' || method === 'floor') return asFloat(Math[method](value * scale) / scale)
-      // Python rounds an exact tie to the even digit, and `toFixed` away from zero.
-      const isTie = Math.abs(value * 2 ** (digits + 1)) % 2 === 1
-      const rounded = isTie ? (2 * Math.round((value * scale) / 2)) / scale : Number(value.toFixed(digits))
-      return (isFloat(operand) ? asFloat : toValue)(rounded)
+      return (isFloat(operand) ? asFloat : toValue)(rounded(value, digits))
     },
     'default d': (operand, { args: [fallback = toValue(''), ifFalse], named }) =>
       isTruthy(ifFalse ?? named.get('boolean') ?? missing) && !isTruthy(operand)
@@ -119,6 +163,8 @@ export const pythonFilters: ReadonlyMap<string, Filter> = new Map(
     rstrip: stripping(false, true),
     upper: (operand) => toValue(str(operand).toUpperCase()),
     lower: (operand) => toValue(str(operand).toLowerCase()),
+    format,
+    groupby,
     select: selecting(true),
     reject: selecting(false),
     selectattr: selectingByAttribute(true),

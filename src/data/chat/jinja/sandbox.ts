@@ -80,6 +80,7 @@ const multiplying: ReadonlySet<unknown> = new Set([
   'join',
   'indent',
   'tojson',
+  'format',
   '*',
   'map',
   'select',

@@ -38,7 +38,7 @@ export function areEqual({ value: a, type }: Value, { value: b, type: other }: V
 export const str = (given: Value): string =>
   given.type === 'UndefinedValue' ? '' : typeof given.value === 'string' ? given.value : repr(given)
 
-function repr({ type, value }: Value): string {
+export function repr({ type, value }: Value): string {
   if (type === 'NullValue') return 'None'
   if (typeof value === 'string') return quoted(value)
   if (typeof value === 'boolean') return value ? 'True' : 'False'
