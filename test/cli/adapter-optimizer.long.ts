@@ -16,6 +16,12 @@ clusters: [{ name: home }]
 peers: [{ name: wren, cluster: home }, { name: anser, cluster: home }]
 `
 
+const recordsIn = (lines: string): RunRecord[] =>
+  lines
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line))
+
 describe('A fine-tune on facts, of a model with large weights', () => {
   const place = new Workplace()
   withOwnCache()
@@ -39,10 +45,7 @@ describe('A fine-tune on facts, of a model with large weights', () => {
     const { code, stdout, stderr } = await place.run('up', 'pair.yaml', ...job, '--threads', '1', ...more)
     assert.equal(code, 0, stderr)
     assert.doesNotMatch(stdout + stderr, /has changed since/)
-    const records: RunRecord[] = stdout
-      .trim()
-      .split('\n')
-      .map((line) => JSON.parse(line))
+    const records = recordsIn(stdout)
     const optimizers = recordsOf(records, 'run-started').map(({ config }) => runSchema.parse(config).inner)
     assert.deepEqual(
       optimizers.map(({ method, beta1 }) => `${method} ${beta1}`),
@@ -54,6 +57,32 @@ describe('A fine-tune on facts, of a model with large weights', () => {
   it('uses Muon on all peers, also when it is resumed', async () => {
     const first = await trainWithMuon()
     assert.ok((await trainWithMuon('--resume', '--set', 'run.stop.epochs=4')) < first)
+  })
+
+  it('uses Muon at private sites if it is asked for (extended)', async () => {
+    const sites = swarm
+      .replace('adapter: {},', 'adapter: {}, inner: { method: muon },')
+      .replaceAll('cluster: home', 'cluster: home, corpus: chats.jsonl')
+    writeFileSync(join(place.folder, 'sites.yaml'), sites)
+    const { code, stdout, stderr } = await place.run(
+      'up',
+      'sites.yaml',
+      '--private',
+      '--from',
+      'model',
+      '--out',
+      'sites',
+      '--json',
+    )
+    assert.equal(code, 0, stderr)
+    const records = recordsIn(stdout)
+    assert.equal(recordsOf(records, 'tuned')[0].method, 'muon')
+    for (const site of ['wren', 'anser']) {
+      const losses = recordsOf(records, 'applied').flatMap(({ worker, loss }) =>
+        worker === site ? [loss] : [],
+      )
+      assert.ok(losses.at(-1)! < losses[0], `${site}: ${losses}`)
+    }
   })
 
   it("is compared with TRL at AdamW's epochs and learning rate (extended)", async () => {

@@ -43,11 +43,13 @@ function whitenedStack(momentum_GRC: tf.Tensor, sketch_GRC: tf.Tensor): tf.Tenso
   const weighted_GRC = tf.mul(s_GRC, weights_G1C)
   const root_GRR = inverseRoot(tf.matMul(weighted_GRC, s_GRC, false, true), identity)
   const fit_GRR = tf.matMul(tf.matMul(n_GRC, weighted_GRC, false, true), tf.matMul(root_GRR, root_GRR))
-  const residual_GRC = tf.sub(n_GRC, tf.matMul(fit_GRR, s_GRC))
+  const fitted_GRC = tf.matMul(fit_GRR, s_GRC)
+  const residual_GRC = tf.sub(n_GRC, fitted_GRC)
 
   // One step of subspace iteration keeps the R strongest of the 2R directions in the sketch and the momentum.
   const mix_GRR = tf.add(fit_GRR, tf.mul(identity, LEAK))
-  const mixed_GRC = tf.add(s_GRC, tf.matMul(mix_GRR, n_GRC, true))
+  // The CPU overwrites the sketch in place. Putting the momentum together again makes that wait for the sketch's last use.
+  const mixed_GRC = tf.add(s_GRC, tf.matMul(mix_GRR, tf.add(residual_GRC, fitted_GRC), true))
   const next_GRC = tf.matMul(inverseRoot(tf.matMul(mix_GRR, mix_GRR, true), identity), mixed_GRC)
   return [tf.mul(residual_GRC, weights_G1C), next_GRC]
 }

@@ -124,6 +124,9 @@ describe('The engine of a tab', () => {
   it('gets them with Muon, too (extended)', async () =>
     trainsAsNode(await browser.newPage(), '127.0.0.1', 'auto', 'llama', 'muon'))
 
+  it('gets them for adapters with Muon, which whitens their inputs', async () =>
+    trainsAsNode(await browser.newPage(), '127.0.0.1', 'auto', 'llama', 'muon', await adaptersOver(16)))
+
   // Pages loaded from another machine get neither threads nor the GPU.
   it('gets them with a page from another machine, too', async () =>
     trainsAsNode(await browser.newPage(), 'friend.test', 'auto'))

@@ -89,12 +89,10 @@ export async function assertWhitens(
           size,
         )
         assertClose(of(after.inner.m), m, `the momentum ${what}`)
-        // With rank 1 the only singular value is 1, where Newton-Schulz amplifies rounding errors.
         assertClose(
           plus(of(before.theta), of(after.theta), -1),
           scaled(direction, rate),
           `the update ${what}`,
-          rank === 1 ? 2e-3 : undefined,
         )
         if (whitened) assertClose(covarianceOf(of(after.inner.v)), whitened.covariance, `the sketch ${what}`)
       }
