@@ -43,6 +43,17 @@ describe('The first validations', () => {
     assert.deepEqual(await versions(['validation.everyVersions']), [0, 26, 30])
   })
 
+  it('are not repeated while their loss is on its way into the ledger', async () => {
+    const swarm = simulate({
+      changes: { startPeers: 1, stop: { versions: 30 }, validation: { everyVersions: 100 } },
+      devices: [{ ...equalDevices(1)[0], validationMs: 5_000 }],
+    })
+    assert.deepEqual(
+      validations(await swarm.startAll().run()).map(({ version }) => version),
+      [0, 30],
+    )
+  })
+
   it('give the best version its initial loss, even if training ends before version 0 is validated', async () => {
     const firstLosses: (number | null)[] = []
     const swarm = simulate({

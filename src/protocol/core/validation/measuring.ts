@@ -48,17 +48,23 @@ export function isValidator(state: PeerState): boolean {
 
 /**
  * Whether a version is due for validation. The validator skips it if it is busy for as long as the version is current.
+ *
+ * @param latest the last validated version, which the validator knows before the ledger does
  */
 export function isValidationDue(
   { ledger, lastMergeVersion }: Replica,
   { run }: PeerSetup,
   version: Version,
+  latest = ledger.validation.last?.version,
 ): boolean {
-  const { first, last } = ledger.validation
+  const { last } = ledger.validation
   // A merge of work trained without a leader is validated at once, to show its effect on the loss.
   const followsMerge = version >= lastMergeVersion && lastMergeVersion > (last?.version ?? 0)
   const every = ledger.tuned?.tuning.validateEvery ?? run.validation.everyVersions
-  return followsMerge || version % every === 0 || first === null || isEarlyCheck(ledger, run, version)
+  if (followsMerge || latest === undefined) return true
+  // When the recipe changes the interval, a multiple of the new one may closely follow a multiple of the old one.
+  const isTooSoon = recipeChooses(run, 'validation.everyVersions') && version - latest < every / 2
+  return (version % every === 0 && !isTooSoon) || (latest === 0 && isEarlyCheck(ledger, run, version))
 }
 
 /**
@@ -66,13 +72,8 @@ export function isValidationDue(
  * early whether the model learns. If the validator is busy then, the next quarter is used. Runs with Muon for adapters
  * are too short to need it.
  */
-function isEarlyCheck({ tuned, validation }: Replica['ledger'], run: RunConfig, version: Version): boolean {
-  if (
-    tuned === undefined ||
-    whitensAdapters(run) ||
-    validation.last?.version !== 0 ||
-    !recipeChooses(run, 'validation.everyVersions')
-  )
+function isEarlyCheck({ tuned }: Replica['ledger'], run: RunConfig, version: Version): boolean {
+  if (tuned === undefined || whitensAdapters(run) || !recipeChooses(run, 'validation.everyVersions'))
     return false
   const { validateEvery, bufferSize } = tuned.tuning
   const early = bufferSize * Math.floor(validateEvery / bufferSize / 4)
@@ -110,7 +111,8 @@ export function versionToValidate(state: PeerState): Version | null {
   if (replica === null || !isValidator(state) || validation.measured?.version === version) return null
   if (lacksInitialLoss(state)) return 0
   const isNew = version > (replica.ledger.validation.last?.version ?? -1)
-  return isNew && (final !== null || isValidationDue(replica, setup, version)) ? version : null
+  const isDue = final !== null || isValidationDue(replica, setup, version, latestLoss(state)?.version)
+  return isNew && isDue ? version : null
 }
 
 /**
