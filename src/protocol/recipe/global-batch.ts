@@ -89,11 +89,15 @@ export function batchShares(speeds: readonly number[], batches: number, splittin
   })
 }
 
-/** In a run with fewer rounds than this, workers that split a batch learn clearly less from the same data. */
-export const minSplitRounds = 24
+/**
+ * In a run with fewer rounds than this, workers that split a batch learn clearly less from the same data. With Muon they
+ * learn as much in longer rounds, which saves most exchanges.
+ */
+export const minSplitRounds = (isWhitened = false): number => (isWhitened ? 8 : 24)
 
 /** Returns the multiplier on the number of epochs that compensates for a run with too few rounds. */
-export const epochFactorFor = (rounds: number): number => Math.max(1, minSplitRounds / rounds) ** 0.3
+export const epochFactorFor = (rounds: number, isWhitened?: boolean): number =>
+  Math.max(1, minSplitRounds(isWhitened) / rounds) ** 0.3
 
 interface LinkedMachine {
   /** The machine's speed in full batches per second. */
@@ -107,7 +111,7 @@ interface LinkedMachine {
  * so the fastest machine often waits for a late transfer. Other machines make up for that only if they add a
  * fifth to its speed.
  */
-const roundsOnFastLinks = 4 * minSplitRounds
+const roundsOnFastLinks = 4 * minSplitRounds()
 const minGainOnSlowLinks = 1.2
 
 /**
@@ -118,7 +122,7 @@ const minGainOnSlowLinks = 1.2
 export function selectFastestSubset<One extends LinkedMachine>(
   machines: readonly One[],
   batches: number,
-  { fixed }: Splitting,
+  { fixed, isWhitened }: Splitting,
 ): One[] {
   const byLinkSpeed = machines.toSorted((a, b) => a.roundSeconds - b.roundSeconds)
   const fastest = Math.max(...machines.map(({ speed }) => speed))
@@ -130,7 +134,7 @@ export function selectFastestSubset<One extends LinkedMachine>(
     const perBatch = fixed / topSpeed + (1 - fixed) / totalSpeed
     const rounds = (batches * perBatch) / roundSeconds
     if (i > 0 && rounds < roundsOnFastLinks && totalSpeed < minGainOnSlowLinks * topSpeed) continue
-    const seconds = perBatch * epochFactorFor(rounds)
+    const seconds = perBatch * epochFactorFor(rounds, isWhitened)
     if (seconds <= best.seconds) best = { size: i + 1, seconds }
   }
   return best.size > 0

@@ -130,7 +130,7 @@ export function tuningFor(facts: RunFacts): Tuning {
  * shortens the run so much that the decay would be cut.
  */
 function nextEpochFactor(
-  { epochFactor, horizon, workers }: RunFacts,
+  { run, epochFactor, horizon, workers }: RunFacts,
   length: number,
   localSteps: number,
 ): number {
@@ -139,7 +139,7 @@ function nextEpochFactor(
   if (used >= 1) return epochFactor
   // A very short run has few rounds too, but workers do not drift apart in so few steps.
   const rounds = Math.max(minSequentialSteps, length / epochFactor) / localSteps
-  const wanted = Math.min(workers.length, epochFactorFor(rounds))
+  const wanted = Math.min(workers.length, epochFactorFor(rounds, whitensAdapters(run)))
   return toTwoDigits(Math.max(1, wanted, used * epochFactor))
 }
 
@@ -256,7 +256,10 @@ function roundLengthWithOverlap(
   const steps = Math.max(
     // Workers with small batches drift apart sooner.
     run.inner.split ? Math.min(maxSteps, length / enoughRounds) : usual,
-    Math.min(Math.max(minSteps, upkeep / upkeepShare), length / epochFactor / minSplitRounds),
+    Math.min(
+      Math.max(minSteps, upkeep / upkeepShare),
+      length / epochFactor / minSplitRounds(whitensAdapters(run)),
+    ),
     Math.min(longest, ...transfers),
     // A GPU keeps training during encoding and outer steps, so a round only has to outlast them.
     hasSlowHost ? Math.min(longest, upkeep / maxTransferShare) : 0,

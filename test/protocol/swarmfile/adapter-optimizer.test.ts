@@ -124,6 +124,24 @@ describe('Adapters with Muon', () => {
     assert.deepEqual([80, 160].map(shareOf), [0.5, 1])
   })
 
+  it('exchange a third as often as with AdamW in a short run, without more epochs', () => {
+    const tunings = [muon, 'inner.method=adamw'].map((method) =>
+      tuningFor({
+        ...modelOf(runWith(method, 'inner.split=true', 'inner.overlap=true')),
+        workers: Array.from({ length: 2 }, () => ({ speed: 1, overhead: 0, batch: 1 })),
+        ...{ pause: 0, epochFactor: 1 },
+        horizon: { by: 'epochs', done: 0, perRound: defaultSteps / 44 },
+      }),
+    )
+    assert.deepEqual(
+      tunings.map(({ localSteps, epochFactor = 1 }) => [localSteps, epochFactor]),
+      [
+        [6, 1],
+        [2, 1],
+      ],
+    )
+  })
+
   it('are validated less often than with AdamW', () => {
     const intervalOf = (run: RunConfig) =>
       tuningFor({
