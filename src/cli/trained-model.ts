@@ -33,7 +33,7 @@ import { thetaOf, whyTransformers } from '../peer/pretrained/pretrained.js'
 import { pretrainedTemplate } from '../peer/pretrained/pretrained-template.js'
 import { objectsIn } from '../peer/pretrained/pretrained-tokens.js'
 import { runPaths } from '../peer/store/run-paths.js'
-import type { Adapted, TokenSplit, Trainer, TrainerSetup } from '../protocol/ports/trainer.js'
+import type { Adapted, ModelTrainer, TokenSplit, TrainerSetup } from '../protocol/ports/trainer.js'
 import type { AdapterConfig } from '../protocol/swarmfile/adapter-schema.js'
 import { innerSchema } from '../protocol/swarmfile/inner-schema.js'
 import type { ModelChoice } from '../protocol/swarmfile/model-schema.js'
@@ -216,6 +216,7 @@ async function ofFolder(place: string, say: (note: string) => void): Promise<Des
 export interface ReadOptions extends EngineOptions {
   /** With `auto`, text is generated from the base's int8 copy if this machine has one. Off by default. */
   readonly int8?: 'auto' | 'off'
+  readonly threads?: number
 }
 
 /**
@@ -228,8 +229,8 @@ export function openTrained(
   options: ReadOptions,
   heldOut: TokenSplit['heldOut'],
   warn: (message: string) => void,
-  threads = computeThreads(),
-): Promise<Trainer> {
+  threads = options.threads ?? computeThreads(),
+): Promise<ModelTrainer> {
   const setup = { ...setupToRead(trained, options, heldOut), threads }
   if (trained.transformers === undefined) return openTrainer(setup, warn)
   return openTransformers(trained.transformers, { ...setup, microBatch: 1 }, warn)

@@ -14,7 +14,7 @@ import { withValues } from '../protocol/swarmfile/fitted.js'
 import { isContinuation, mayValidateOnTrained, stageOf, textLengthOf } from '../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../protocol/swarmfile/private.js'
 import { validatesBetweenRounds } from '../training/engine/names.js'
-import type { openTrainer } from '../training/engine/threads/thread-trainer.js'
+import type { OpenTrainer } from '../training/engine/threads/thread-trainer.js'
 import { LoopTrainer } from '../training/external/loop-trainer.js'
 import { timeIsUp } from './alarm.js'
 import { calibrate } from './calibration.js'
@@ -71,7 +71,7 @@ import { type SavedRounds, SwarmMemberships } from './swarm-memberships.js'
 export interface NodeParts extends ReplicaStatesParts {
   readonly inbox: Inbox
   readonly revocations: Revocations
-  readonly openTrainer: typeof openTrainer
+  readonly openTrainer: OpenTrainer
   readonly keepAwake: (isOn: boolean) => void
 }
 

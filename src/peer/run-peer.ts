@@ -15,7 +15,7 @@ import { isLoop } from '../protocol/swarmfile/external.js'
 import { type Genesis, offerOf, originOf, stageOf } from '../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../protocol/swarmfile/private.js'
 import { type Chain, siteInChain } from '../protocol/wire/certificates.js'
-import { openTrainer } from '../training/engine/threads/thread-trainer.js'
+import { type OpenTrainer, openTrainer } from '../training/engine/threads/thread-trainer.js'
 import { alarmAt } from './alarm.js'
 import { Inbox } from './inbox.js'
 import { loadContacts } from './join/contacts.js'
@@ -56,7 +56,7 @@ export async function runPeer(
   given: PeerOptions,
   watch: (record: EventRecord) => void,
   stop: AbortSignal,
-  open = openTrainer,
+  open: OpenTrainer = openTrainer,
 ): Promise<PeerOutcome> {
   const end = given.swarm === null ? requestedEnd(given, Date.now()) : null
   if (end === null) return followStages(given, watch, stop, open)
@@ -72,7 +72,7 @@ async function followStages(
   given: PeerOptions,
   watch: (record: EventRecord) => void,
   stop: AbortSignal,
-  open: typeof openTrainer,
+  open: OpenTrainer,
 ): Promise<PeerOutcome> {
   const superseded = new AbortController()
   let next: Genesis | undefined
@@ -103,7 +103,7 @@ async function takePart(
   given: PeerOptions,
   watch: (record: EventRecord) => void,
   stop: AbortSignal,
-  open: typeof openTrainer,
+  open: OpenTrainer,
   superseded: (next: Genesis) => void,
 ): Promise<PeerOutcome> {
   const options = withOwnCorpus(given)

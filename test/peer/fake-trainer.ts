@@ -5,7 +5,7 @@ import { setTimeout as after } from 'node:timers/promises'
 import { wholeOf } from '../../src/base/vectors.js'
 import { RoundAborted, type Trainer } from '../../src/protocol/ports/trainer.js'
 import { norm } from '../../src/protocol/vectors/vector.js'
-import type { openTrainer } from '../../src/training/engine/threads/thread-trainer.js'
+import type { OpenTrainer } from '../../src/training/engine/threads/thread-trainer.js'
 import { architectureOf } from '../../src/training/model/kinds.js'
 
 /** The duration of a step at full speed. */
@@ -13,7 +13,7 @@ const STEP_MS = 5
 /** How much of the remaining distance to zero a step covers, which is no more than a real one could. */
 const SHARE = 0.002
 
-export const openFakeTrainer: typeof openTrainer = async ({ model, tokens, seed, slowdown }) => {
+export const openFakeTrainer: OpenTrainer = async ({ model, tokens, seed, slowdown }) => {
   const parameters = architectureOf(model, tokens).layout.size
   const stepMs = STEP_MS * slowdown
   const lossOf = (theta: Float32Array) => norm(theta) / Math.sqrt(parameters)

@@ -8,7 +8,7 @@ import { runPeer } from '../../src/peer/run-peer.js'
 import type { EventRecord } from '../../src/protocol/core/reports.js'
 import { type SwarmFile, swarmFileSchema } from '../../src/protocol/swarmfile/schema.js'
 import { readTicket } from '../../src/protocol/wire/ticket.js'
-import { openTrainer } from '../../src/training/engine/threads/thread-trainer.js'
+import { type OpenTrainer, openTrainer } from '../../src/training/engine/threads/thread-trainer.js'
 import { openFakeTrainer } from './fake-trainer.js'
 
 /** Text with something to learn, a few thousand tokens long. */
@@ -49,7 +49,7 @@ export class RunningPeer {
   readonly #stop = new AbortController()
   #watchers: (() => void)[] = []
 
-  constructor(options: PeerOptions, open: typeof openTrainer) {
+  constructor(options: PeerOptions, open: OpenTrainer) {
     const watch = (record: EventRecord) => {
       this.records.push(record)
       if (process.env.SKEIN_TRACE) console.log(JSON.stringify(record).slice(0, 300))

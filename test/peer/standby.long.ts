@@ -1,11 +1,11 @@
 // A real peer on standby is measured again with its real engine.
 
 import assert from 'node:assert/strict'
-import { openTrainer } from '../../src/training/engine/threads/thread-trainer.js'
+import { type OpenTrainer, openTrainer } from '../../src/training/engine/threads/thread-trainer.js'
 import { fileWith } from './pairs/runs.js'
 import { endless, Nest, ticketOf } from './peers.js'
 
-const openStalled: typeof openTrainer = async (...asked) => {
+const openStalled: OpenTrainer = async (...asked) => {
   const trainer = await openTrainer(...asked)
   const calibrate = trainer.calibrate.bind(trainer)
   trainer.calibrate = async (theta) => (await calibrate(theta)) / 1000

@@ -19,7 +19,7 @@ import type { RunRecord } from '../../protocol/records.js'
 import { runIdOf } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { PeerConfig, SwarmFile } from '../../protocol/swarmfile/schema.js'
-import { openTrainer } from '../../training/engine/threads/thread-trainer.js'
+import { type OpenTrainer, openTrainer } from '../../training/engine/threads/thread-trainer.js'
 import { faultsOf } from '../faults/schedule.js'
 import { VirtualClock } from '../simulator/clock.js'
 import { RealTask } from '../simulator/real-task.js'
@@ -53,7 +53,7 @@ export interface TrialOptions {
   readonly device?: number
   readonly threads: number
   /** Opens the trainer; by default one in its own thread. */
-  readonly open?: (...asked: Parameters<typeof openTrainer>) => Promise<TrialTrainer>
+  readonly open?: (...asked: Parameters<OpenTrainer>) => Promise<TrialTrainer>
   /**
    * Run folder for checkpoints, from which other trials can start (`run.warmStart`).
    * By default none are written.

@@ -11,7 +11,7 @@ import type { Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
 import type { RecordOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { takesDevice } from '../../training/engine/names.js'
-import { openTrainer } from '../../training/engine/threads/thread-trainer.js'
+import { type OpenTrainer, openTrainer } from '../../training/engine/threads/thread-trainer.js'
 import { type Dataset, tokensToShow } from '../dataset/dataset.js'
 import { driftBetween } from './drift.js'
 import { answerTo, type Question } from './questions.js'
@@ -73,7 +73,7 @@ export class Evaluation {
     private readonly dataset: Dataset,
     private readonly findQuestions: () => readonly Question[],
     private readonly report: (report: Report) => void,
-    private readonly open: typeof openTrainer = openTrainer,
+    private readonly open: OpenTrainer = openTrainer,
     /** A monotonic clock, in ms. */
     private readonly now: () => number = () => performance.now(),
   ) {}

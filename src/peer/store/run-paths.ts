@@ -13,6 +13,8 @@ export interface RunPaths {
   readonly given: string
   /** The last address of the page for browsers that join the training. */
   readonly page: string
+  /** The results of the latest `skein eval --compare`. */
+  readonly comparison: string
   /** The tokens of the corpus, if they were fetched from other members. */
   readonly corpus: string
   /** The run's tokenizer, if not every machine has it. It is beside the checkpoints, which need it. */
@@ -91,6 +93,7 @@ export function runPaths(root: string): RunPaths {
     genesis: join(root, 'genesis.json'),
     given: join(root, 'given.json'),
     page: join(root, 'page.json'),
+    comparison: join(root, 'comparison.json'),
     corpus: join(root, 'corpus.tokens'),
     tokenizer: join(root, 'checkpoints', 'tokenizer.json'),
     model: join(root, 'checkpoints', 'model.mjs'),

@@ -242,6 +242,26 @@ export interface GenerationRequest extends Sampling {
   readonly seed: number
 }
 
+/** A request to answer many prompts by greedy decoding. */
+export interface BatchRequest extends Pick<GenerationRequest, 'length' | 'endings'> {
+  /** Token ids, under ids of the caller's choice. Each prompt is shorter than the context. */
+  readonly prompts: ReadonlyMap<number, readonly number[]>
+}
+
+export interface Completion {
+  readonly id: number
+  readonly tokens: readonly number[]
+  /** Whether it reached the length limit or filled the context before it ended. */
+  readonly isTruncated: boolean
+}
+
+export interface BatchProgress {
+  /** The answers that have just ended, in any order. */
+  readonly completions: readonly Completion[]
+  /** The tokens of unfinished answers, in multiples of the length limit. */
+  readonly underway: number
+}
+
 export class RoundAborted extends Error {
   override readonly name = 'RoundAborted'
 }
@@ -294,4 +314,13 @@ export interface Trainer {
   /** Continues a text. @param onToken receives each token as soon as it is known */
   generate(theta: Vector, order: GenerationRequest, onToken?: (token: number) => void): Promise<number[]>
   close(): Promise<void>
+}
+
+/** A trainer whose model skein computes itself, unlike that of a user's loop. */
+export interface ModelTrainer extends Trainer {
+  generateAll(
+    theta: Vector,
+    request: BatchRequest,
+    onProgress: (progress: BatchProgress) => void,
+  ): Promise<void>
 }

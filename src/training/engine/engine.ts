@@ -6,6 +6,8 @@ import type { Int8Range } from '../../protocol/inner/packed-row.js'
 import type { BatchSettings } from '../../protocol/inner/round-plan.js'
 import type { EngineInfo, IdleGpu, InnerState, MemoryReport } from '../../protocol/ports/trainer.js'
 import type { Architecture } from '../model/architecture.js'
+import type { TextModel } from '../model/model.js'
+import type { ReadNumbers } from './generation/text-reader.js'
 
 export interface Engine {
   /** e.g. `wasm`. */
@@ -119,6 +121,21 @@ export interface BaseSession {
   dispose(): void
 }
 
+export interface BatchShape {
+  /** The tokens of a pass, and how many of the first ones get logits. */
+  readonly rows: number
+  readonly predictions: number
+  readonly memory: TextModel['memory']
+  /** How many keys each token is compared with. */
+  readonly columns: number
+}
+
+export interface BatchProgram {
+  /** @param inputs the tokens, places and distances of a `TextPiece`, and its memories by name */
+  read(inputs: Readonly<Record<string, Float32Array | Int32Array>>): Promise<ReadNumbers>
+  dispose(): Promise<void>
+}
+
 /** What the steps of a session update in place. */
 export interface SessionState {
   readonly theta: WritableHandle
@@ -192,5 +209,7 @@ export interface InferenceSession {
    * A prefix shared with the previous call is not read again.
    */
   nextLogits(tokens: readonly number[]): Promise<Float32Array>
+  /** Prepares to read the tokens of several texts in one pass of a decoder. */
+  compileBatch?(shape: BatchShape): Promise<BatchProgram>
   dispose(): void
 }

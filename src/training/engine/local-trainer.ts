@@ -13,6 +13,8 @@ import { placeholderSample, withReplay } from '../../protocol/inner/replay.js'
 import { dataAt, maxSteps, positionAt, shouldContinue } from '../../protocol/inner/round-plan.js'
 import { isLarge } from '../../protocol/outer/memory.js'
 import {
+  type BatchProgress,
+  type BatchRequest,
   type Evaluation,
   type GenerationRequest,
   type InnerState,
@@ -25,7 +27,7 @@ import {
 import { subtract } from '../../protocol/vectors/vector.js'
 import type { Architecture } from '../model/architecture.js'
 import { textOf } from '../model/architecture.js'
-import type { Model } from '../model/model.js'
+import type { Model, TextModel } from '../model/model.js'
 import { isCalibrated } from './calibration-length.js'
 import { requireFiniteStart } from './checks/finite-start.js'
 import {
@@ -37,6 +39,7 @@ import {
   type TrainingSession,
 } from './engine.js'
 import type { EngineInUse } from './engine-in-use.js'
+import { generateBatched, greedyContinuation } from './generation/batched.js'
 import { Continuation } from './generation/continuation.js'
 import { generateReplay } from './generation/replay-writer.js'
 import { computedOn, withOwnTargets } from './int8/replay-targets.js'
@@ -70,7 +73,9 @@ export interface RoundControl {
 
 /** What a trainer needs of a model that its engine computes. */
 type TrainedModel = Architecture &
-  Pick<Model, 'kind' | 'file' | 'operations'> & { readonly text: { readonly context: number } | null }
+  Pick<Model, 'kind' | 'file' | 'operations'> & {
+    readonly text: (Pick<TextModel, 'context'> & Partial<TextModel>) | null
+  }
 
 /** The batches of a trainer. @param replayed gives the conversations that fill up its rows */
 export function dataOf(
@@ -283,6 +288,37 @@ export class LocalTrainer {
         return session.nextLogits(tokens)
       }),
     )
+  }
+
+  /**
+   * Answers prompts in batches, or in turn if the engine or the model reads only one text at a time.
+   * @param cacheBytes how large the KV cache of a batch may be
+   */
+  generateAll(
+    theta: Vector,
+    request: BatchRequest,
+    onProgress: (progress: BatchProgress) => void,
+    cacheBytes = 0,
+  ): Promise<void> {
+    const { context, memory } = textOf(this.model)
+    const sizes = { context, vocabulary: this.model.vocabulary }
+    // If an engine fails, its replacement answers only those that are left.
+    const prompts = new Map(request.prompts)
+    const report = (progress: BatchProgress) => {
+      this.#refuseWhenClosing()
+      for (const { id } of progress.completions) prompts.delete(id)
+      onProgress(progress)
+    }
+    return this.#inference('the answers', theta, async (session) => {
+      const compile = session.compileBatch?.bind(session)
+      if (compile && memory && this.model.kind !== 'own')
+        return generateBatched({ ...sizes, memory, cacheBytes, compile }, { ...request, prompts }, report)
+      for (const [id, prompt] of prompts) {
+        const answer = greedyContinuation(prompt, request, sizes)
+        await answer.write((tokens) => session.nextLogits(tokens))
+        report({ completions: [{ id, ...answer.result }], underway: 0 })
+      }
+    })
   }
 
   #refuseWhenClosing(): void {

@@ -5,7 +5,7 @@ import { SerialQueue } from '../../base/serial-queue.js'
 import { UserError } from '../../base/user-error.js'
 import { type Vector, whileKept } from '../../base/vectors.js'
 import { maxConsecutiveFailures } from '../../protocol/core/deadlines.js'
-import type { Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
+import type { ModelTrainer, TrainerSetup } from '../../protocol/ports/trainer.js'
 import { type Engine, infoOf, type Recovery } from '../engine/engine.js'
 import { EngineInUse } from '../engine/engine-in-use.js'
 import { LocalTrainer } from '../engine/local-trainer.js'
@@ -18,7 +18,7 @@ import { sizesOfTensors } from '../model/external.js'
 import { architectureOf } from '../model/kinds.js'
 import { logOf, type TrainerProgram } from './program.js'
 
-export interface TransformersTrainer extends Trainer {
+export interface TransformersTrainer extends ModelTrainer {
   /** Lets transformers or PEFT write the model. Nothing can be asked of it afterwards. */
   save(theta: Vector, folder: string, merges: boolean): Promise<void>
 }
@@ -86,6 +86,8 @@ export async function transformersTrainer(
     predict: (theta, texts) => inTurn(theta, () => local.predict(theta, texts)),
     generate: (theta, request, onToken) =>
       inTurn(theta, () => local.generate({ ...request, theta }, onToken)),
+    generateAll: (theta, request, onProgress) =>
+      inTurn(theta, () => local.generateAll(theta, request, onProgress)),
     save: (theta, folder, merges) => torch.ask<void>({ do: 'save', folder, merges }, theta).catch(explained),
     close: () => {
       running.abort()

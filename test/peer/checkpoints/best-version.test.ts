@@ -1,7 +1,7 @@
 // Real peers in a fine-tune whose loss rises: each ends up with the best version in its own folder.
 import assert from 'node:assert/strict'
 import { loadTrainedModel } from '../../../src/cli/trained-model.js'
-import type { openTrainer } from '../../../src/training/engine/threads/thread-trainer.js'
+import type { OpenTrainer } from '../../../src/training/engine/threads/thread-trainer.js'
 import { openFakeTrainer } from '../fake-trainer.js'
 import { Nest, ticketOf, tinySwarm } from '../peers.js'
 
@@ -11,7 +11,7 @@ describe('A fine-tune whose first validated version stays the best', () => {
   afterEach(() => nest.close())
 
   /** The fake trainer's loss only ever falls. This one is lowest at the second validation. */
-  const rising: typeof openTrainer = async (...asked) => {
+  const rising: OpenTrainer = async (...asked) => {
     let validations = 0
     return {
       ...(await openFakeTrainer(...asked)),

@@ -4,14 +4,14 @@ import { copyOf } from '../../../src/base/vectors.js'
 import { allStop, type PeerOptions } from '../../../src/peer/options/peer-options.js'
 import type { RecordOf } from '../../../src/protocol/records.js'
 import type { SwarmFile } from '../../../src/protocol/swarmfile/schema.js'
-import { openTrainer } from '../../../src/training/engine/threads/thread-trainer.js'
+import { type OpenTrainer, openTrainer } from '../../../src/training/engine/threads/thread-trainer.js'
 import { endless, type Nest, type RunningPeer, ticketOf } from '../peers.js'
 import type { Evidence } from './evidence.js'
 
 /** A feature that has not acted after so many of the worker's rounds fails its test. */
 const mostRounds = 150
 
-const openFaulty: typeof openTrainer = async (...asked) => {
+const openFaulty: OpenTrainer = async (...asked) => {
   const trainer = await openTrainer(...asked)
   const train = trainer.train.bind(trainer)
   trainer.train = async (...round) => {

@@ -20,6 +20,7 @@ import { computesAsCompiled } from '../../e2e/reference/beside-compiled.js'
 import { assertWhitens } from '../../protocol/paper/whitening-oracle.js'
 import { withOwnCache } from '../../support/own-cache.js'
 import { smallDecoders, withAdapters } from '../model/with-adapters.js'
+import { assertBatches } from './batched.js'
 import {
   agreesWithCpu,
   inSmallParts,
@@ -83,6 +84,11 @@ describe('Adapters on WebGPU', () => {
     it(`train a ${family} as on the CPU`, async () => agreesWithCpu(make, await packedAdapters(16, family)))
 
   it('replay what the base wrote', () => assertReplays(make, smallDecoders['a Qwen3']))
+
+  it('generate in batches', async () => {
+    const { model, theta } = await withAdapters(smallDecoders['a Qwen3'])
+    await assertBatches(await make(model, options), model, theta, [5, 11, 4, 8, 6, 9])
+  })
 
   it('take the whitened steps of Muon', () => assertWhitens(make, smallDecoders['a GPT-2'], 4))
 

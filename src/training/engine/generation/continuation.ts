@@ -1,7 +1,7 @@
 // Continues a text token by token, with the logits of any engine.
 import { randomStream } from '../../../base/random-stream.js'
 import { UserError } from '../../../base/user-error.js'
-import type { GenerationRequest } from '../../../protocol/ports/trainer.js'
+import type { Completion, GenerationRequest } from '../../../protocol/ports/trainer.js'
 import { sample } from './sampling.js'
 
 export class Continuation {
@@ -9,6 +9,7 @@ export class Continuation {
   readonly #text: number[]
   readonly #end: StopSequences
   readonly #written: number[] = []
+  #hasEnded = false
 
   /** @throws UserError if the model cannot read the prompt */
   constructor(
@@ -24,18 +25,34 @@ export class Continuation {
 
   /** If an engine fails, a call with another one goes on where it stopped. @returns all new tokens */
   async write(nextLogits: (tokens: readonly number[]) => Promise<Float32Array>): Promise<number[]> {
-    const { prompt, length } = this.request
     const text = this.#text
-    while (text.length < prompt.length + length) {
-      const logits = await nextLogits(text.slice(contextStart(text.length, this.model.context)))
-      const token = sample(logits, this.request, this.#uniform())
-      const known = this.#end.add(token)
-      if (known === null) return this.#written
-      text.push(token)
-      this.#show(known)
-    }
-    this.#show(this.#end.rest())
+    while (!this.isOver)
+      this.advance(await nextLogits(text.slice(contextStart(text.length, this.model.context))))
     return this.#written
+  }
+
+  /** Samples the next token from the logits that follow `text`. */
+  advance(logits: Float32Array): void {
+    const token = sample(logits, this.request, this.#uniform())
+    const known = this.#end.add(token)
+    this.#hasEnded = known === null
+    if (known === null) return
+    this.#text.push(token)
+    this.#show(known)
+    if (this.isOver) this.#show(this.#end.rest())
+  }
+
+  /** The prompt and all that was sampled after it. */
+  get text(): readonly number[] {
+    return this.#text
+  }
+
+  get isOver(): boolean {
+    return this.#hasEnded || this.#text.length >= this.request.prompt.length + this.request.length
+  }
+
+  get result(): Omit<Completion, 'id'> {
+    return { tokens: this.#written, isTruncated: !this.#hasEnded }
   }
 
   #show(tokens: readonly number[]): void {

@@ -23,12 +23,12 @@ export interface LaneCache {
 export const slotBytesOf = (memory: Shapes): number =>
   Float32Array.BYTES_PER_ELEMENT * sum(Object.values(memory).map(([heads, , size]) => heads * size))
 
-const resized = (memory: Shapes, slots: number, copies = 1): Shapes =>
+export const resized = (memory: Shapes, slots: number, copies = 1): Shapes =>
   Object.fromEntries(
     Object.entries(memory).map(([name, [heads, , size]]) => [name, [heads * copies, slots, size]]),
   )
 
-const renamed = <Item>(items: Readonly<Record<string, Item>>): Record<string, Item> =>
+export const renamed = <Item>(items: Readonly<Record<string, Item>>): Record<string, Item> =>
   Object.fromEntries(Object.entries(items).map(([name, item]) => [perLane(name), item]))
 
 /** Compares every token with all slots, and masks those of other lanes. A GPU prefers these few large products. */
@@ -50,13 +50,7 @@ export function splitCache(memory: Shapes, lanes: number, slots: number, shared:
   // Tensors cannot be empty.
   const room = Math.max(1, shared)
   const shapes = { start: resized(memory, room), own: resized(memory, length, lanes) }
-  const buffers: ArrayBuffer[] = []
-  const allocate = (floats: number) => {
-    const bytes = floats * Float32Array.BYTES_PER_ELEMENT
-    const buffer = new ArrayBuffer(bytes, { maxByteLength: bytes })
-    buffers.push(buffer)
-    return new Float32Array(buffer, 0, floats)
-  }
+  const { allocate, free } = releasableMemory()
   const [start, own] = [new TextMemory(shapes.start), new TextMemory(shapes.own, allocate)]
   const columns = room + lanes + length
   return {
@@ -77,6 +71,20 @@ export function splitCache(memory: Shapes, lanes: number, slots: number, shared:
       at < shared
         ? start.keep(kept, at, lanes, Math.min(lanes, shared - at))
         : own.keep(kept, (at - shared) / lanes, 1, 1),
+    free,
+  }
+}
+
+/** Allocates arrays whose memory can be returned to the system without waiting for the garbage collector. */
+export function releasableMemory() {
+  const buffers: ArrayBuffer[] = []
+  return {
+    allocate: (floats: number) => {
+      const bytes = floats * Float32Array.BYTES_PER_ELEMENT
+      const buffer = new ArrayBuffer(bytes, { maxByteLength: bytes })
+      buffers.push(buffer)
+      return new Float32Array(buffer, 0, floats)
+    },
     free: () => {
       for (const buffer of buffers) buffer.resize(0)
     },

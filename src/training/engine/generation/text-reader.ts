@@ -75,11 +75,11 @@ export class TextMemory {
     )
   }
 
-  /** Copies the first `count` of [heads, rows, size] to their places in [heads, T, size]. */
-  keep(kept: ReadNumbers['kept'], first: number, rows: number, count: number): void {
+  /** Copies `count` of [heads, rows, size], from `row` on, to their places in [heads, T, size]. */
+  keep(kept: ReadNumbers['kept'], first: number, rows: number, count: number, row = 0): void {
     for (const [name, [heads, T, size]] of Object.entries(this.shapes))
       for (let head = 0; head < heads; head++) {
-        const from = head * rows * size
+        const from = (head * rows + row) * size
         const part = kept[name].subarray(from, from + count * size)
         this.values[name].set(part, (head * T + first) * size)
       }

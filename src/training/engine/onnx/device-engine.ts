@@ -4,7 +4,7 @@ import { viewOf } from '../../../protocol/vectors/layout.js'
 import { textOf } from '../../model/architecture.js'
 import type { Model } from '../../model/model.js'
 import type { InnerOptions } from '../../model/muon.js'
-import type { Engine, InferenceSession, Measures } from '../engine.js'
+import type { BatchProgram, BatchShape, Engine, InferenceSession, Measures } from '../engine.js'
 import { jointCache } from '../generation/lane-cache.js'
 import type { TextReader } from '../generation/text-reader.js'
 import { meanOverParts } from '../memory/micro-batches.js'
@@ -12,7 +12,7 @@ import { deviceOf } from './device.js'
 import { copyOf, DevicePrograms, floats, fresh, named, type Tensors } from './device-programs.js'
 import { DeviceTraining } from './device-training.js'
 import { fetchesOf, measuresOf } from './measures.js'
-import { baseReader, textReader } from './reading.js'
+import { baseReader, batchReader, textReader } from './reading.js'
 import { loadRuntime, type Provider } from './runtime.js'
 import { modelFor, webgpuFeatures, widensHalves } from './targets.js'
 
@@ -77,6 +77,11 @@ export class DeviceInference implements InferenceSession {
       return { program: await this.programs.reading(rows), leaves: await this.#leaves }
     })
     return this.#reader.nextLogits(tokens)
+  }
+
+  async compileBatch(shape: BatchShape): Promise<BatchProgram> {
+    const leaves = await this.#leaves
+    return batchReader(this.programs, shape, () => leaves)
   }
 
   dispose(): void {

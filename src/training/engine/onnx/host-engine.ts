@@ -4,7 +4,7 @@ import { viewOf } from '../../../protocol/vectors/layout.js'
 import { textOf } from '../../model/architecture.js'
 import type { Model } from '../../model/model.js'
 import { type InnerOptions, muonPart } from '../../model/muon.js'
-import type { Engine, InferenceSession, Measures } from '../engine.js'
+import type { BatchProgram, BatchShape, Engine, InferenceSession, Measures } from '../engine.js'
 import { slotBytesOf, splitCache } from '../generation/lane-cache.js'
 import type { TextReader } from '../generation/text-reader.js'
 import { meanOverParts } from '../memory/micro-batches.js'
@@ -14,7 +14,7 @@ import { compileFlatKernels } from './flat-kernels.js'
 import { HostPrograms, type Tensors } from './host-programs.js'
 import { buffersFor, HostTraining } from './host-training.js'
 import { fetchesOf, measuresOf } from './measures.js'
-import { baseReader, textReader } from './reading.js'
+import { baseReader, batchReader, textReader } from './reading.js'
 import { loadRuntime, tensorFor } from './runtime.js'
 
 /**
@@ -85,6 +85,10 @@ class HostInference implements InferenceSession {
       return { program, leaves: this.#leaves(program.graph) }
     })
     return this.#reader.nextLogits(tokens)
+  }
+
+  compileBatch(shape: BatchShape): Promise<BatchProgram> {
+    return batchReader(this.programs, shape, (graph) => this.#leaves(graph))
   }
 
   // Nothing to free: the garbage collector handles the parameters.

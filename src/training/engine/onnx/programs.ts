@@ -3,10 +3,11 @@
 import type { Layout } from '../../../protocol/vectors/layout.js'
 import type { InnerTensors } from '../../model/adamw.js'
 import { textOf } from '../../model/architecture.js'
-import { type Base, type Model, type Parameters, type TextModel, unpack } from '../../model/model.js'
+import { type Base, type Model, type Parameters, unpack } from '../../model/model.js'
 import { directions, type InnerOptions, type MuonPart } from '../../model/muon.js'
 import { flat, lossAndGradients, type StepInputs, trainingStep, update } from '../../model/step.js'
 import { tf } from '../../model/tensorflow.js'
+import type { BatchShape } from '../engine.js'
 import type { Graph } from '../trace/graph.js'
 import { type TensorSpec, trace } from '../trace/trace.js'
 
@@ -183,25 +184,27 @@ const keptOutputs = (kept: Parameters): Parameters =>
   Object.fromEntries(Object.entries(kept).map(([name, tensor]) => [keptName(name), tensor]))
 
 /**
- * Maps a `LanePiece` and the memory of earlier tokens to what the base predicts after each token.
- * @param columns of the distances
+ * Maps the tokens of several texts and the memory of earlier ones to the model's predictions.
+ * @param base reads in place of the model, without any parameters
  */
-export function traceBaseReading(
-  base: Base,
-  lanes: number,
-  memory: TextModel['memory'],
-  columns: number,
+export function traceBatchReading(
+  model: Model,
+  { rows, predictions, memory, columns }: BatchShape,
+  base?: Base,
 ): Promise<Graph> {
   const inputs: Record<string, TensorSpec> = {
+    ...(base === undefined && leavesOf(model)),
     ...Object.fromEntries(Object.entries(memory).map(([name, shape]) => [name, float(...shape)])),
-    tokens: integers(lanes),
-    places: integers(lanes),
-    distances: float(lanes, columns),
+    tokens: integers(rows),
+    places: integers(rows),
+    distances: float(rows, columns),
   }
   return trace(inputs, (tensors) => {
     const { tokens, places } = tensors as Record<string, tf.Tensor1D>
-    const [last, distances] = [tf.range(0, lanes, 1, 'int32'), tensors.distances as tf.Tensor2D]
-    const { kept, ...predicted } = base.forwardWithCache({ tokens, places, last, distances, memory: tensors })
+    const [last, distances] = [tf.range(0, predictions, 1, 'int32'), tensors.distances as tf.Tensor2D]
+    const piece = { tokens, places, last, distances, memory: tensors }
+    const { kept, ...predicted } =
+      base?.forwardWithCache(piece) ?? textOf(model).forwardWithCache(tensors, piece)
     return { ...predicted, ...keptOutputs(kept) }
   })
 }

@@ -4,11 +4,11 @@
 import type { Tensor } from 'onnxruntime-node'
 import { textOf } from '../../model/architecture.js'
 import type { Model } from '../../model/model.js'
-import type { BaseSession } from '../engine.js'
+import type { BaseSession, BatchShape } from '../engine.js'
 import type { LaneCache } from '../generation/lane-cache.js'
 import { type PieceNumbers, TextReader } from '../generation/text-reader.js'
 import type { Graph } from '../trace/graph.js'
-import { keptName, traceBaseReading } from './programs.js'
+import { keptName, traceBatchReading } from './programs.js'
 import { type Program, type Runtime, tensorFor } from './runtime.js'
 
 /** Returns the program for this number of tokens at once, and the parameters it needs. */
@@ -46,28 +46,57 @@ export function textReader(
   return new TextReader(text, read, keepsOneSize)
 }
 
-/** Its program is needed only once in a run, so it is freed with the session. */
-export async function baseReader(
-  programs: { runtime: Runtime; model: Model; compile(graph: Graph): Promise<Program> },
-  lanes: number,
-  cache: LaneCache,
-): Promise<BaseSession> {
+interface Compiler {
+  readonly runtime: Runtime
+  readonly model: Model
+  compile(graph: Graph): Promise<Program>
+}
+
+/** @param leavesFor gives the parameters. Without it the base reads alone, and also gives the mean embeddings. */
+export async function batchReader(
+  programs: Compiler,
+  shape: BatchShape,
+  leavesFor?: (graph: Graph) => Readonly<Record<string, Tensor>>,
+) {
   const { runtime, model } = programs
-  const graph = await traceBaseReading(model.base!, lanes, cache.shapes, cache.columns)
-  const program = await programs.compile(graph)
+  const graph = await traceBatchReading(model, shape, leavesFor ? undefined : model.base)
+  const [program, leaves] = [await programs.compile(graph), leavesFor?.(graph)]
   const fetches = Object.fromEntries(graph.outputs.map(({ name }) => [name, null]))
   return {
+    read: async (inputs: Readonly<Record<string, Float32Array | Int32Array>>) => {
+      const feeds = Object.entries(inputs).map(([name, values]) => [
+        name,
+        tensorFor(runtime, graph, name, values),
+      ])
+      const outputs = await program.run({ ...leaves, ...Object.fromEntries(feeds) }, fetches)
+      const valuesOf = (name: string) => outputs[name]?.data as Float32Array
+      const kept = Object.keys(textOf(model).memory).map((name) => [name, valuesOf(keptName(name))] as const)
+      return { logits: valuesOf('logits'), means: valuesOf('means'), kept: Object.fromEntries(kept) }
+    },
+    dispose: () => program.dispose(),
+  }
+}
+
+/** Its program is needed only once in a run, so it is freed with the session. */
+export async function baseReader(programs: Compiler, lanes: number, cache: LaneCache): Promise<BaseSession> {
+  const reader = await batchReader(programs, {
+    rows: lanes,
+    predictions: lanes,
+    memory: cache.shapes,
+    columns: cache.columns,
+  })
+  return {
     read: async ({ at, ...piece }) => {
-      const inputs = Object.entries({ ...cache.values, ...piece, distances: cache.arrange(piece.distances) })
-      const feeds = inputs.map(([name, values]) => [name, tensorFor(runtime, graph, name, values)])
-      const outputs = await program.run(Object.fromEntries(feeds), fetches)
-      const valuesOf = (name: string) => outputs[name].data as Float32Array
-      const kept = Object.keys(textOf(model).memory).map((name) => [name, valuesOf(keptName(name))])
-      cache.keep(Object.fromEntries(kept), at)
-      return { logits: valuesOf('logits'), means: valuesOf('means') }
+      const { kept, ...predicted } = await reader.read({
+        ...cache.values,
+        ...piece,
+        distances: cache.arrange(piece.distances),
+      })
+      cache.keep(kept, at)
+      return predicted
     },
     dispose: () => {
-      void program.dispose()
+      void reader.dispose()
       cache.free?.()
     },
   }

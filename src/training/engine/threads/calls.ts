@@ -4,6 +4,8 @@ import type { TokenArray } from '../../../base/tokens.js'
 import type { FilePlace } from '../../../base/vectors.js'
 import type { ReplaySample } from '../../../protocol/inner/packed-row.js'
 import type {
+  BatchProgress,
+  BatchRequest,
   EngineInfo,
   Evaluation,
   GenerationRequest,
@@ -53,6 +55,7 @@ export interface TrainingService extends Pick<LocalTrainer, 'initial' | 'calibra
   evaluate(theta: Passed, batches: number): Promise<Evaluation>
   predict(theta: Passed, texts: readonly TokenArray[]): Promise<number[][]>
   generate(order: GenerationRequest & { readonly theta: Passed }): Promise<number[]>
+  generateAll(theta: Passed, request: BatchRequest): Promise<void>
 }
 
 export interface TrainingProgress {
@@ -62,6 +65,7 @@ export interface TrainingProgress {
   prepareReplay: number
   /** A token. */
   generate: number
+  generateAll: BatchProgress
 }
 
 /** The notice that the engine failed and was replaced by another one. */

@@ -13,6 +13,7 @@ import { refuseLookahead } from '../checks/lookahead.js'
 import { type Engine, infoOf } from '../engine.js'
 import { EngineInUse } from '../engine-in-use.js'
 import { LocalTrainer, type RoundControl } from '../local-trainer.js'
+import { spareMemory } from '../memory/available-memory.js'
 import type { EngineName } from '../names.js'
 import type { EngineChoice, Work } from '../open-engine.js'
 import {
@@ -30,6 +31,9 @@ import {
  * network thread, which needs little time but needs it promptly.
  */
 const TRAINING_NICENESS = 10
+
+/** The KV cache of batched generation. Every pass reads all of it, so a larger one would gain little. */
+const MAX_CACHE_BYTES = 2 ** 30
 
 const { setup, aborted } = workerData as ThreadSetup
 
@@ -98,6 +102,8 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
     evaluate: (theta, batches) => trainer.evaluate(opened(theta), batches, report),
     predict: (theta, texts) => trainer.predict(opened(theta), texts),
     generate: ({ theta, ...order }) => trainer.generate({ ...order, theta: opened(theta) }, report),
+    generateAll: (theta, request) =>
+      trainer.generateAll(opened(theta), request, report, Math.min(MAX_CACHE_BYTES, spareMemory() / 3)),
   }
 }
 

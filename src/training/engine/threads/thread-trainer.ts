@@ -9,10 +9,13 @@ import { UserError } from '../../../base/user-error.js'
 import { copyOf, isHandle, type Vector, whileKept } from '../../../base/vectors.js'
 import type { ReplaySample } from '../../../protocol/inner/packed-row.js'
 import {
+  type BatchProgress,
+  type BatchRequest,
   type EngineInfo,
   type Evaluation,
   type GenerationRequest,
   type InnerState,
+  type ModelTrainer,
   type Round,
   RoundAborted,
   type RoundResult,
@@ -45,7 +48,7 @@ export async function openTrainer(
   setup: TrainerSetup,
   warn: (message: string) => void,
   entry: URL = program,
-): Promise<Trainer> {
+): Promise<ModelTrainer> {
   const trainer = new ThreadTrainer(setup, warn, entry)
   try {
     await trainer.opened
@@ -56,7 +59,7 @@ export async function openTrainer(
   }
 }
 
-class ThreadTrainer implements Trainer {
+class ThreadTrainer implements ModelTrainer {
   /** Known once `opened` has resolved. */
   info!: EngineInfo
   readonly opened: Promise<void>
@@ -185,6 +188,20 @@ class ThreadTrainer implements Trainer {
     )
   }
 
+  generateAll(
+    theta: Vector,
+    request: BatchRequest,
+    onProgress: (progress: BatchProgress) => void,
+  ): Promise<void> {
+    return whileKept(theta, () =>
+      this.#thread.callInTurn(
+        'generateAll',
+        async (transfer) => [await passed(theta, transfer), request],
+        onProgress,
+      ),
+    )
+  }
+
   /** Ends the thread after the current step. */
   close(): Promise<void> {
     this.#stop(CLOSING)
@@ -271,3 +288,6 @@ class SharedMemory {
     return this.#memory
   }
 }
+
+/** Anything that can take the place of `openTrainer` in a peer. */
+export type OpenTrainer = (...args: Parameters<typeof openTrainer>) => Promise<Trainer>

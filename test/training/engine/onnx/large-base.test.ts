@@ -7,7 +7,7 @@ import { footprintOf } from '../../../../src/training/engine/memory/footprints.j
 import { peakBytes, peakInBuckets } from '../../../../src/training/engine/onnx/liveness.js'
 import { lowerForCuda, lowerForWebgpu } from '../../../../src/training/engine/onnx/lower-gpu.js'
 import {
-  traceBaseReading,
+  traceBatchReading,
   traceEvaluation,
   traceFlatGradient,
   traceSquares,
@@ -79,7 +79,13 @@ describe('A large base on a GPU', () => {
 
   it('writes replay with no more outputs of an operator than WebGPU can bind', async () => {
     const { memory, context } = shallow.text!
-    const { nodes } = lowerForWebgpu(await traceBaseReading(shallow.base!, 32, memory, context + 32))
+    const { nodes } = lowerForWebgpu(
+      await traceBatchReading(
+        shallow,
+        { rows: 32, predictions: 32, memory, columns: context + 32 },
+        shallow.base,
+      ),
+    )
     assert.ok(nodes.every(({ outputs }) => outputs.length < 8))
   })
 
