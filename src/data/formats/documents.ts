@@ -96,12 +96,7 @@ async function* readFrom(file: DataFile, given: Reading): DocumentStream {
   const speaker = form.kind === 'text' && messenger?.speakers !== undefined ? reading.speaker : undefined
   if (speaker !== undefined) found.readsAs(file.name, { form: 'WhatsApp' })
   else if (messenger !== undefined) found.warn(messengerWarning(messenger))
-  const bytes = () =>
-    utf8Of({
-      name: file.name,
-      bytes: openBytes(file),
-      onEncoding: (encoding) => found.readsAs(file.name, { encoding }),
-    })
+  const bytes = () => bytesOf(file, found)
   if (form.kind === 'text' && speaker === undefined)
     return yield* textOf(dropsNoise(reading) ? streamWithoutNoise(bytes(), found) : bytes(), found)
   try {
@@ -112,6 +107,23 @@ async function* readFrom(file: DataFile, given: Reading): DocumentStream {
       throw error
     throw messengerError(file.name, messenger, error)
   }
+}
+
+const bytesOf = (file: DataFile, found: CorpusStats): ByteStream =>
+  utf8Of({
+    name: file.name,
+    bytes: openBytes(file),
+    onEncoding: (encoding) => found.readsAs(file.name, { encoding }),
+  })
+
+/** The rows of a file before a template is applied, as `records` reads them. Plain text has none. @throws UserError */
+export async function* rowsIn(file: DataFile, reading: Reading, records: Records): Rows {
+  const { found = new CorpusStats(), column, speaker } = reading
+  const form = await formatOf(file, column)
+  if (form.kind === 'text' && speaker === undefined) return
+  const rows = textsOf(file, form, () => bytesOf(file, found), { ...reading, found }, records)
+  for await (const row of withTreesJoined(rows, found)) yield dropsNoise(reading) ? cleaned(row, found) : row
+  if (file.since?.() === 'changed') throw unfinished(file)
 }
 
 export const dropsNoise = ({ rules, noise }: Pick<Reading, 'rules' | 'noise'>): boolean =>
@@ -176,12 +188,13 @@ async function* textsOf(
   form: FileFormat,
   bytes: () => ByteStream,
   { column, pair, speaker, part, found, rules }: Reading & { readonly found: CorpusStats },
+  given?: Records,
 ): Rows {
   const onColumn = (name: string) => found.readsAs(file.name, { column: name })
   const templates = readerOf(rules).knowsLayouts
     ? await templatesAmong([column, ...Object.values(pair ?? {})])
     : undefined
-  const records = new Records(column, { rules, pair, templates, found, onColumn })
+  const records = given ?? new Records(column, { rules, pair, templates, found, onColumn })
   const reading = { found, keepsNotation: readerOf(rules).keepsNotation }
   switch (form.kind) {
     case 'text':
@@ -211,7 +224,7 @@ async function* textsOf(
 }
 
 /** Parses the options that are templates. @throws UserError if one is invalid */
-async function templatesAmong(options: readonly string[]): Promise<Templates> {
+export async function templatesAmong(options: readonly string[]): Promise<Templates> {
   const sources = options.filter((option) => /\{[{%]/.test(option))
   if (sources.length === 0) return new Map()
   // Loaded only when needed, because of its package.

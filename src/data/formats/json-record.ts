@@ -33,7 +33,7 @@ const areTexts = (values: readonly unknown[]): values is readonly string[] =>
 export function textsOfRecord(place: RecordLocation, record: Uint8Array, records: Records): readonly Row[] {
   const json = decode(place, record)
   if (place.of === 'line' && json.trim() === '') return []
-  const parsed = parse(place, json)
+  const parsed = parse(place, records.prepareJson(json))
   // A record may be just a string, or just the messages.
   if (typeof parsed === 'string') return [parsed]
   const isOfMessages = !records.isAsBefore && Array.isArray(parsed) && records.column === usualColumn

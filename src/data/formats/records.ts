@@ -88,6 +88,11 @@ export class Records {
     return this.#layout.layout
   }
 
+  /** Lets a subclass change a JSON record before it is parsed. */
+  prepareJson(json: string): string {
+    return json
+  }
+
   /** Whether a path or a template selects from these columns. */
   isComputed(names: readonly string[]): boolean {
     return this.#layoutFor(names)?.isComputed === true

@@ -1,0 +1,97 @@
+// Reads a dataset as questions to put to a model, with their expected answers if it has any.
+import type { DataLayout } from '../protocol/swarmfile/data-layout.js'
+import { learnedAnswers } from './chat/answers.js'
+import { type Conversation, type Message, UnusableConversation } from './chat/conversation.js'
+import { type CorpusListener, type CorpusSource, corpusSource } from './corpus-source.js'
+import type { DataFile } from './data-file.js'
+import { usualColumn } from './formats/columns.js'
+import { formatOf } from './formats/detect-format.js'
+import type { Row } from './formats/document.js'
+import { rowsIn, templatesAmong } from './formats/documents.js'
+import { ANSWER_COLUMN, type Cells, QuestionRecords, UNANSWERED } from './formats/question-records.js'
+import { Records } from './formats/records.js'
+import type { ReaderVersion } from './reader-versions.js'
+
+export interface Question extends Pick<Conversation, 'messages' | 'tools'> {
+  /** The answer that follows `messages` in the dataset. */
+  readonly expected?: Message
+  /** Why the row cannot be asked. It then has no messages. */
+  readonly problem?: string
+  /** Counted from 1 across all files, without blank rows. */
+  readonly row: number
+  /** A conversation has a question for each of its answers. The last one carries the row's cells. */
+  readonly cells?: Cells
+}
+
+export interface TestSet extends Pick<CorpusSource, 'leftOut'> {
+  /** The separator of its first file, if that is a table. */
+  readonly separator?: string
+  /** Reads the files again with every call, so that they never have to fit in memory. @throws UserError */
+  questions(): AsyncGenerator<Question>
+}
+
+/**
+ * Opens the test split of a dataset, or all of it if there is none.
+ *
+ * @param trained the columns that the model was trained on, which are tried first unless the user has named others
+ * @throws UserError
+ */
+export async function openTestSet(
+  named: DataLayout & { readonly corpus: string },
+  trained: DataLayout,
+  rules: ReaderVersion,
+  listener: CorpusListener,
+): Promise<TestSet> {
+  const isNamed = [named.column, named.promptColumn, named.answerColumn].some(Boolean)
+  const { column, promptColumn, answerColumn } = named.column ? named : { ...trained, ...named }
+  const asked = promptColumn ?? column ?? usualColumn
+  const { train, heldOut, leftOut } = await corpusSource(
+    { ...named, column: asked, promptColumn: undefined, answerColumn: undefined, isForEvaluation: true },
+    listener,
+    rules,
+  )
+  const files = heldOut.length > 0 ? heldOut : train
+  const options = { rules, templates: await templatesAmong([asked, answerColumn ?? '']) }
+  const ofPair = (promptColumn: string, answerColumn: string) =>
+    new Records(usualColumn, { ...options, pair: { promptColumn, answerColumn } })
+  const read = (file: DataFile) => {
+    const usual = isNamed ? [] : [new Records(usualColumn, options)]
+    const answered = answerColumn
+      ? [ofPair(asked, answerColumn)]
+      : column
+        ? [new Records(column, options)]
+        : []
+    const unanswered = (promptColumn ?? column) ? [ofPair(asked, ANSWER_COLUMN)] : []
+    const records = new QuestionRecords(
+      [...answered, ...usual],
+      [...unanswered, ...usual, ...(isNamed ? [] : [ofPair(usualColumn, ANSWER_COLUMN)])],
+      promptColumn ?? column,
+    )
+    return rowsIn(file, { ...named, column: asked, rules }, records)
+  }
+  const form = await formatOf(files[0], asked)
+  return {
+    leftOut,
+    separator: form.kind === 'table' ? form.separator : undefined,
+    async *questions() {
+      let count = 0
+      for (const file of files)
+        for await (const row of read(file)) if (typeof row !== 'string') yield* questionsIn(row, ++count)
+    },
+  }
+}
+
+function questionsIn(read: Exclude<Row, string> & { readonly cells?: Cells }, row: number): Question[] {
+  const { cells = [] } = read
+  if (read instanceof UnusableConversation) return [{ messages: [], problem: read.message, row, cells }]
+  const { messages, tools } = read
+  const last = messages.at(-1)
+  if (last?.role !== 'assistant') return [{ messages, tools, row, cells }]
+  const answers = learnedAnswers(messages)
+  if (last.content === UNANSWERED || answers.length === 0)
+    return [{ messages: messages.slice(0, -1), tools, row, cells }]
+  return answers.map((at) => ({
+    ...{ messages: messages.slice(0, at), tools, expected: messages[at], row },
+    ...(at === answers.at(-1) && { cells }),
+  }))
+}
