@@ -72,7 +72,7 @@ const suites = {
   agreement: { ...furtherComparisons, invert: true },
   'agreement-rest': furtherComparisons,
   'llama.cpp': bed(['e2e/reference/gguf-adapters.bed.ts']),
-  families: bed(['e2e/reference/{families,vocabularies}.bed.ts']),
+  families: bed(['e2e/reference/{families,scores,vocabularies}.bed.ts']),
   templates: bed(['e2e/reference/templates.bed.ts']),
   manual: bed(['e2e/docs/*.bed.ts']),
   windows: bed(['e2e/windows/*.bed.ts']),
