@@ -90,6 +90,12 @@ export function addEngineOptions(command: Command, usual = optionTable.engine.un
   return command.addOption(optionFor('engine', { unset: usual })).addOption(optionFor('device'))
 }
 
+/** `--threads` for a command that runs one model. */
+export const threadsOption = (): Option =>
+  optionFor('threads', {
+    help: 'compute threads; example: --threads 2 (default: the physical performance cores)',
+  })
+
 /** Index of the requested GPU, or null. @throws UserError if the engine cannot select one */
 export function deviceOf(options: EngineOptions): number | null {
   const { device, devices } = devicesOf(options)

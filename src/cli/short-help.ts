@@ -89,12 +89,16 @@ const shortHelps: Readonly<Record<string, ShortHelp | undefined>> = {
     options: {
       corpus,
       split: 'split or sheet to evaluate on',
-      batches: 'number of batches to measure',
-      wrong: 'writes the answers that do not match to a new file',
+      compare: 'compares its answers with those of its base, or of another model',
+      answers: 'writes all answers, or predictions for new rows, to a new file',
+      metric: 'how answers are scored, if skein should not choose',
       checkpoint,
       json,
     },
-    examples: ['eval runs/finetune --corpus test.jsonl'],
+    examples: [
+      'eval runs/finetune --corpus test.jsonl --compare',
+      'eval runs/finetune --corpus new.csv --answers predictions.csv',
+    ],
   },
   'skein plan': {
     options: { from, corpus, set, 'on-paper': 'calculates instead of simulating, for large swarms', json },

@@ -96,7 +96,7 @@ describe('Answers to held-out questions', () => {
     )
     assert.match(
       summary,
-      /exact match +0 ?% -> 75 ?% \(9 of 12 held-out answers, 95 % CI 47-91 %\), at version [1-9]\d*\n +drift +25 ?% of predictions/,
+      /exact match +75 ?% \(9 of 12 held-out answers, 95 % CI 47-91 %\), at version [1-9]\d*\n +drift +25 ?% of predictions/,
     )
     assert.match(summary, /most drift\n {2}Why\?\n +before +Yeast\.\n +after +Geese\.$/m)
   })

@@ -2,7 +2,6 @@
 
 import { statSync } from 'node:fs'
 import { globSync } from 'tinyglobby'
-import { sha256 } from '../../base/node/sha256.js'
 import { quoted } from '../../base/node/shell.js'
 import { sum } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
@@ -11,18 +10,16 @@ import { endTokensOf } from '../../data/chat/end-tokens.js'
 import { templateOf } from '../../data/chat/template.js'
 import { endsOf, plainTokens } from '../../data/special-tokens.js'
 import { latestCheckpoint } from '../../peer/checkpoints/checkpoints.js'
-import { initialParameters } from '../../peer/checkpoints/warm-start.js'
 import { loadGenesis } from '../../peer/join/founding.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import type { GenerationRequest, Trainer } from '../../protocol/ports/trainer.js'
-import { digestVector } from '../../protocol/vectors/digest.js'
 import { spareMemory } from '../../training/engine/memory/available-memory.js'
 import type { EngineName } from '../../training/engine/names.js'
 import { predictionsOf } from '../../training/model/config.js'
-import { architectureOf } from '../../training/model/kinds.js'
 import { bytes } from '../../views/format/numbers.js'
 import { type AnswerPart, askLimits, problemText } from '../../views/questions.js'
 import { AnswerStream, TextStream } from '../output/text-stream.js'
+import { baseParameters } from '../source-run.js'
 import { loadTrainedModel, openTrained, type TrainedModel } from '../trained-model.js'
 import type { AskedRun } from './asker.js'
 
@@ -58,7 +55,7 @@ export class Answerer {
       if (trained.origin?.base === undefined) return
       by = 'base'
       show({ by })
-      await write(await this.#base(trained, trainer))
+      await write(await this.#base(trained))
     } catch (error) {
       show({ by, problem: problemText(error) })
     }
@@ -107,17 +104,10 @@ export class Answerer {
       )
   }
 
-  async #base(
-    { theta, adapter, transformers, model, data }: TrainedModel,
-    trainer: Trainer,
-  ): Promise<Float32Array> {
-    // Adapters of zero leave their base as it is. To transformers, no parameters mean the model in its folder.
-    if (adapter ?? transformers?.adapter) return new Float32Array(theta.length)
-    if (transformers !== undefined) return new Float32Array()
+  async #base(trained: TrainedModel): Promise<Float32Array> {
     const genesis = await loadGenesis(runPaths(this.run.folder).genesis)
-    const from = this.run.warmStart ?? genesis?.warmStartFrom
-    const first = from && (await initialParameters(from, architectureOf(model, data), trainer))
-    if (first && digestVector(first, sha256) === genesis?.warmStart) return first
+    const theta = await baseParameters(trained, genesis, this.run.warmStart)
+    if (theta !== null) return theta
     throw new UserError(
       'storage',
       'this machine has no copy of the model that the run began with',

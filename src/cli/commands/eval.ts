@@ -1,9 +1,9 @@
-// `skein eval RUN-FOLDER --corpus PATH`: how well a trained model predicts a text or classifies samples.
+// `skein eval RUN-FOLDER --corpus PATH`: how well a trained model predicts a text, answers questions or classifies samples.
 
 import { randomUUID } from 'node:crypto'
 import { mkdir, rm } from 'node:fs/promises'
-import { dirname, join, resolve } from 'node:path'
-import type { Command } from 'commander'
+import { join } from 'node:path'
+import { type Command, Option } from 'commander'
 import { TokenWriter } from '../../base/node/token-file.js'
 import { confidenceInterval } from '../../base/statistics.js'
 import type { TokenArray, TokenFile } from '../../base/tokens.js'
@@ -11,13 +11,11 @@ import { UserError } from '../../base/user-error.js'
 import { builtinName, openTestText } from '../../data/corpus.js'
 import { silentListener } from '../../data/corpus-source.js'
 import { asReadBy } from '../../data/legacy-reader.js'
-import { currentReaderVersion, type ReaderVersion, readerOf } from '../../data/reader-versions.js'
 import { openTestSamples } from '../../data/samples/open-samples.js'
 import { maxBytesInMemory, textCacheFolder } from '../../data/text-builder.js'
 import { fullRange, inMemory, tokensOf } from '../../data/tokenize.js'
+import { metricNames } from '../../lab/scoring/metric-names.js'
 import { packingToMeasure } from '../../peer/dataset/packed-text.js'
-import { loadGenesis } from '../../peer/join/founding.js'
-import { runPaths } from '../../peer/store/run-paths.js'
 import { allBatches } from '../../protocol/inner/batches.js'
 import { accuracyAsCounts, countCorrect } from '../../protocol/inner/exact-match.js'
 import type { Evaluation } from '../../protocol/ports/trainer.js'
@@ -28,29 +26,58 @@ import { countsText } from '../../views/format/numbers.js'
 import { leftOutLines } from '../../views/terminal/corpus-text.js'
 import { type CheckpointOption, checkpointOption } from '../checkpoint-option.js'
 import type { CommandContext, ExitCode } from '../context.js'
+import { createNewFile } from '../eval/answer-file.js'
+import type { AnswerOptions } from '../eval/evaluate-answers.js'
+import { writeWrongAnswers } from '../eval/wrong-answers.js'
 import { loadModelArgument, MODEL_ARGUMENT_HELP } from '../model-argument.js'
 import { warningOn, withProgress } from '../output/progress.js'
-import { addEngineOptions, addLayoutOptions, type EngineOptions, wholeNumber } from '../run-options.js'
+import { addEngineOptions, addLayoutOptions, threadsOption, wholeNumber } from '../run-options.js'
+import { readerFor, runOf } from '../source-run.js'
 import { openTrained, type TrainedModel } from '../trained-model.js'
-import { createWrongFile, writeWrongAnswers } from '../wrong-answers.js'
 
-interface EvalOptions extends EngineOptions, CheckpointOption, DataLayout {
-  readonly corpus: string
+interface EvalOptions extends AnswerOptions, CheckpointOption {
   readonly batches?: number
   readonly wrong?: string
-  readonly json: boolean
 }
+
+/** An option that makes `eval` generate answers, and not measure the loss. */
+const generating = (flags: string, help: string): Option =>
+  new Option(flags, help).conflicts(['batches', 'wrong'])
 
 export function addEval(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   addLayoutOptions(addEngineOptions(program.command('eval')))
     .argument('<run-folder>', MODEL_ARGUMENT_HELP)
     .summary('evaluates the model of a run on a dataset')
     .description(
-      'Evaluates the model of a run on a dataset: loss in nats per token, perplexity, bits per byte. For conversations it also gives the exact match: the share of answers that the model, at temperature 0, writes exactly as in the data. A classifier is measured by loss and accuracy on the test set in a folder, or on the whole folder if it has no test set. Results on data that the run trained on look better than they are; the validation loss of a run comes from a part that no worker saw.',
+      'Evaluates the model of a run on a dataset: loss in nats per token, perplexity, bits per byte. For conversations it also gives the exact match: the share of answers that the model, at temperature 0, writes exactly as in the data. With --compare, --answers or --metric, it generates the answers instead, and scores them in a way that suits the data. A classifier is measured by loss and accuracy on the test set in a folder, or on the whole folder if it has no test set. Results on data that the run trained on look better than they are; the validation loss of a run comes from a part that no worker saw.',
     )
     .requiredOption(
       '--corpus <path>',
       'dataset to evaluate on: a file, a folder or a glob pattern, as for `skein up`, or builtin; for a resnet, a folder with CIFAR-10 or MNIST; example: --corpus book.txt',
+    )
+    .addOption(
+      generating(
+        '--compare [model]',
+        "compares the model's answers with those of its base, or of another run or model; example: --compare runs/other",
+      ),
+    )
+    .addOption(
+      generating(
+        '--answers <file>',
+        'writes every question, answer and score to a new .jsonl, .csv or .tsv file; for a dataset without answers, its rows with a column of predictions; example: --answers answers.csv',
+      ),
+    )
+    .addOption(
+      generating(
+        '--metric <name>',
+        'how generated answers are scored, if not in the way that skein chooses; example: --metric chrf',
+      ).choices(metricNames),
+    )
+    .addOption(
+      generating(
+        '--length <tokens>',
+        'maximum number of tokens in a generated answer; example: --length 500 (default: well above the expected answers)',
+      ).argParser(wholeNumber(1)),
     )
     .option(
       '--batches <n>',
@@ -63,7 +90,11 @@ export function addEval(program: Command, context: CommandContext, exit: (code: 
     )
     .option('--json', 'prints one JSON object and nothing else; example: --json > loss.json', false)
     .addOption(checkpointOption())
-    .addHelpText('after', '\nExample:\n  skein eval runs/trio --corpus book.txt')
+    .addOption(threadsOption())
+    .addHelpText(
+      'after',
+      '\nExamples:\n  skein eval runs/trio --corpus book.txt\n  skein eval runs/finetune --corpus test.jsonl --compare',
+    )
     .action(async (place: string, options: EvalOptions) => {
       context.io.stdout.write(`${(await evaluate(context, place, options)).join('\n')}\n`)
       exit(0)
@@ -76,6 +107,12 @@ async function evaluate(
   { corpus, batches = allBatches, wrong, json, checkpoint, ...options }: EvalOptions,
 ): Promise<string[]> {
   const trained = await loadModelArgument(place, checkpoint, io)
+  if (
+    [options.compare, options.answers, options.metric, options.length].some((given) => given !== undefined)
+  ) {
+    const { evaluateAnswers } = await import('../eval/evaluate-answers.js')
+    return evaluateAnswers(io, place, trained, { ...options, corpus, json })
+  }
   const subject = isOfLanguage(trained.model)
     ? await openText(trained, { corpus, ...layoutOf(options) }, io)
     : await withProgress(io, `reading ${corpus}`, () => openSamples(trained, corpus))
@@ -93,13 +130,17 @@ async function evaluate(
       warningOn(io),
     )
     try {
-      if (wrong !== undefined) await createWrongFile(wrong)
+      if (wrong !== undefined) await createNewFile(wrong, '--wrong')
       const measured = await withProgress(io, `measuring on ${trainer.info.name}`, (progress) =>
         trainer.evaluate(trained.theta, batches, progress),
       )
       if (wrong !== undefined)
         await withProgress(io, `writing the wrong answers to ${wrong}`, (progress) =>
           writeWrongAnswers(wrong, measured.answers?.wrong ?? [], trained, trainer, progress),
+        )
+      if (!json && measured.answers?.wrong.length && io.stdout.isTTY)
+        io.stderr.write(
+          'Exact match counts only answers that agree word for word. --compare and --answers score more fairly.\n',
         )
       return json ? [safeJson(figuresOf(trained, subject, measured))] : report(trained, subject, measured)
     } finally {
@@ -121,24 +162,12 @@ interface Subject {
   readonly bytesPerToken?: number
 }
 
-/** Answers have to be read as the run learned them, for example as class numbers. Version 4 suits all older runs. */
-async function rulesFor(checkpoint: string, io: CommandContext['io']): Promise<ReaderVersion> {
-  const paths = runPaths(join(dirname(checkpoint), '..'))
-  if (resolve(paths.checkpoints) !== resolve(dirname(checkpoint))) return currentReaderVersion
-  const genesis = await loadGenesis(paths.genesis).catch((error: Error) => {
-    warningOn(io)(error.message)
-    return null
-  })
-  const { learned, rules = 1 } = genesis?.data ?? {}
-  return learned !== 'answers' ? currentReaderVersion : readerOf(rules).knowsLayouts ? rules : 4
-}
-
 async function openText(
   { path, model, tokenizer, template, data: shape }: TrainedModel,
   data: DataLayout & Pick<EvalOptions, 'corpus'>,
   io: CommandContext['io'],
 ): Promise<Subject> {
-  const rules = await rulesFor(path, io)
+  const rules = readerFor(await runOf(path, warningOn(io)))
   const opened = await withProgress(io, `reading ${data.corpus}`, (reading) =>
     openTestText(
       { ...data, template: template ?? undefined },

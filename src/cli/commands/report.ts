@@ -18,7 +18,7 @@ export function addReport(program: Command, context: CommandContext, exit: (code
     )
     .summary('plots a run or a lab, or compares several')
     .description(
-      'Writes report.html, a single file that you can send to anyone, its table as table.md, and every plot as SVG and PNG: loss against updates, tokens, time and bytes, who trained what and when, staleness, clusters and peers. The curves also go to curves.csv and to a folder for TensorBoard. Several runs are drawn in the same plots, with the settings that differ. For a run in progress it shows the results so far.',
+      'Writes report.html, a single file that you can send to anyone, its table as table.md, and every plot as SVG and PNG: loss against updates, tokens, time and bytes, who trained what and when, staleness, clusters and peers. The curves also go to curves.csv and to a folder for TensorBoard. The latest comparison of `skein eval --compare` is shown with some of its questions and answers. Several runs are drawn in the same plots, with the settings that differ. For a run in progress it shows the results so far.',
     )
     .option(
       '--out <dir>',

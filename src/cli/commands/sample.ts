@@ -12,7 +12,7 @@ import type { CommandContext, ExitCode } from '../context.js'
 import { loadModelArgument, MODEL_ARGUMENT_HELP } from '../model-argument.js'
 import { warningOn, withProgress } from '../output/progress.js'
 import { TextStream } from '../output/text-stream.js'
-import { addEngineOptions, optionFor, wholeNumber } from '../run-options.js'
+import { addEngineOptions, optionFor, threadsOption, wholeNumber } from '../run-options.js'
 import { openTrained, type ReadOptions } from '../trained-model.js'
 
 interface SampleOptions extends ReadOptions, CheckpointOption, Sampling {
@@ -70,6 +70,7 @@ export function addSample(program: Command, context: CommandContext, exit: (code
     )
     .option('--seed <n>', 'the same seed gives the same text; example: --seed 7', wholeNumber(0), 1)
     .addOption(checkpointOption())
+    .addOption(threadsOption())
     .addOption(
       optionFor('int8', {
         unset: 'auto',

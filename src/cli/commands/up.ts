@@ -332,7 +332,7 @@ async function supervised(
 async function report(end: SwarmEnd, display: Display, folder: string, resume: string): Promise<ExitCode> {
   switch (end.kind) {
     case 'finished':
-      display.summarize(folder, afterRunCommands(folder, display.model, display.answers), {
+      display.summarize(folder, afterRunCommands(folder, display), {
         ended: end.reason,
       })
       return 0

@@ -161,6 +161,11 @@ export class Display {
     return this.#hasConversations || this.#state.config?.data.template !== undefined
   }
 
+  /** Whether the run began with a pretrained model. */
+  get hasBase(): boolean {
+    return Boolean(this.#state.base)
+  }
+
   get model(): ModelChoice['kind'] {
     return this.#state.config?.model.kind ?? 'gpt'
   }

@@ -1,19 +1,18 @@
 // Suggests commands to run after a run has finished.
 
-import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { isOfLanguage } from '../../training/model/config.js'
 import { commandLine } from '../command-line.js'
+import type { Display } from './display.js'
 
-/** None if the model does not write text. @param answers whether it was trained on conversations */
+/** None if the model does not write text. */
 export const afterRunCommands = (
   folder: string,
-  model: ModelChoice['kind'],
-  answers: boolean,
+  { model, answers, hasBase }: Pick<Display, 'model' | 'answers' | 'hasBase'>,
 ): readonly string[] =>
   isOfLanguage({ kind: model })
     ? [
         commandLine(['sample', folder, answers ? '--chat' : 'Once upon a time']),
-        commandLine(['eval', folder, '--corpus', 'PATH']),
+        commandLine(['eval', folder, '--corpus', 'PATH', ...(answers && hasBase ? ['--compare'] : [])]),
         ...(model !== 'own' ? [commandLine(['export', folder])] : []),
       ]
     : []

@@ -90,7 +90,7 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
     const next = peer.checkedStage === undefined ? [toResume()] : []
     if (outcome.kind === 'stopped') display.summarize(folder, next, outcome.isOnTime && ownTimeIsUp)
     else
-      display.summarize(folder, hasModel ? afterRunCommands(folder, display.model, display.answers) : [], {
+      display.summarize(folder, hasModel ? afterRunCommands(folder, display) : [], {
         ended: outcome.reason,
       })
     return exitCode(outcome)

@@ -15,6 +15,7 @@ import { readSubjects, type Subject, type Subjects } from './subjects.js'
 const maxCompared = 20
 
 export interface Comparison extends Subjects {
+  readonly folders: readonly string[]
   readonly differences: readonly Difference[]
   /** What was left out, or cannot be compared. */
   readonly notes: readonly string[]
@@ -74,6 +75,7 @@ export async function readComparison(
         ? subjects.map(({ name }) => name).join(' vs. ')
         : `${subjects.length} runs compared`,
     subjects: withCommonRows(subjects),
+    folders,
     differences,
     notes: [...notes, ...caveatsOf(subjects, differences)],
   }

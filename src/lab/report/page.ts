@@ -2,8 +2,10 @@
 
 import type { Row } from '../experiments/row.js'
 import { legend, tableColumns } from '../experiments/table.js'
+import { answersStyle } from './answers.js'
 import type { Comparison } from './comparison.js'
 import type { Theme } from './draw.js'
+import { escaped, scrolled, tableOf } from './html.js'
 import type { Setup } from './setup.js'
 
 export interface Figure {
@@ -47,18 +49,20 @@ export function pageOf(
   rows: readonly Row[],
   figures: readonly Figure[],
   comparison?: Comparison,
+  answers = '',
 ): string {
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <title>${escaped(name)}</title>
-<style>${style}</style>
+<style>${style}${answers && answersStyle}</style>
 <h1>${escaped(name)}</h1>
 <dl class="setup">${Object.entries(setup).map(factOf).join('')}</dl>
 ${rows.length === 1 ? listOf(rows) : tableOf('Results', tableColumns(rows))}
 <p>${escaped(legend(rows))}</p>
 ${comparison === undefined ? '' : differencesIn(comparison)}
+${answers}
 <main>
 ${figures.map(figureOf).join('\n')}
 </main>
@@ -73,10 +77,6 @@ function figureOf({ title, svg }: Figure): string {
   const isLong = Number(/ width="([\d.]+)"/.exec(svg)?.[1]) > widest
   return `<section${isLong ? ' class="long"' : ''}><h2>${escaped(title)}</h2>\n<div${isLong ? scrolled(title) : ''}>${svg}</div></section>`
 }
-
-/** Lets an element that may be wider than the screen scroll by itself, also by keyboard. */
-const scrolled = (label: string): string =>
-  ` class="wide" tabindex="0" role="region" aria-label="${escaped(label)}"`
 
 /** A single row is shown as a list, as a table would be wider than any screen. */
 function listOf(rows: readonly Row[]): string {
@@ -96,20 +96,3 @@ function differencesIn({ subjects, differences, notes }: Comparison): string {
   const warnings = notes.map((note) => `<p><strong>${escaped(note)}</strong></p>`)
   return `${warnings.join('')}<section class="settings"><h2>${title}</h2>${table}</section>`
 }
-
-function tableOf(label: string, columns: ReturnType<typeof tableColumns>): string {
-  const cell = (tag: 'th' | 'td', isWords: boolean, text: string) =>
-    `<${tag}${isWords ? ' class="words"' : ''}>${escaped(text)}</${tag}>`
-  const head = columns.map(({ title, isWords }) => cell('th', isWords, title))
-  const body = columns[0].cells.map((_, at) =>
-    columns.map(({ cells, isWords }) => cell('td', isWords, cells[at])),
-  )
-  const lines = body.map((cells) => `<tr>${cells.join('')}</tr>`)
-  const table = `<table><thead><tr>${head.join('')}</tr></thead><tbody>${lines.join('')}</tbody></table>`
-  return `<div${scrolled(label)}>${table}</div>`
-}
-
-const entities: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' }
-
-/** Escapes HTML, because names come from files written by others. */
-const escaped = (text: string): string => text.replace(/[&<>"]/g, (character) => entities[character])

@@ -7,6 +7,7 @@ import { writeFileAtomically } from '../../peer/store/atomic.js'
 import { type Amount, amounts } from '../experiments/curve.js'
 import type { Row } from '../experiments/row.js'
 import { markdownTable } from '../experiments/table.js'
+import { answersSection } from './answers.js'
 import { type Chart, lossChart, type Series, stalenessChart, timelineChart, topologyChart } from './charts.js'
 import type { Comparison } from './comparison.js'
 import { type CurveFiles, writeCurves } from './curve-files.js'
@@ -56,7 +57,12 @@ export async function writeReport(
     await setImmediate()
   }
   await write(written.table, markdownTable(rows))
-  await write(written.page, pageOf(name, setup, rows, figures, comparison))
+  const answers = await Promise.all(
+    typeof about === 'string'
+      ? [answersSection(about)]
+      : about.folders.map((folder) => answersSection(folder, `Answers of ${folder}`)),
+  )
+  await write(written.page, pageOf(name, setup, rows, figures, comparison, answers.join('')))
   return { ...written, ...(await writeCurves(subjects, out)) }
 }
 

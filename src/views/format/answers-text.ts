@@ -3,14 +3,14 @@ import type { RecordOf } from '../../protocol/records.js'
 import type { Answers } from '../state/answers.js'
 import { countsText, percent } from './numbers.js'
 
-/** Such as `0 % -> 75 % (9 of 12 held-out answers, 95 % CI 47-91 %)`; null if it was not measured. */
-export function exactMatchText({ before, after }: Answers): string | null {
-  const measured = [before, after].flatMap((record) => record?.exact ?? [])
-  const last = measured.at(-1)
-  if (last === undefined) return null
-  const shares = measured.map(({ right, of }) => percent(right / of)).join(' -> ')
-  return shares + countsText(last, 'held-out answers')
-}
+/**
+ * Such as `75 % (9 of 12 held-out answers, 95 % CI 47-91 %)`; null if it was not measured. The base model's is left out,
+ * since it is near 0 even if the base knows every answer in other words.
+ */
+export const exactMatchText = ({ after }: Answers): string | null =>
+  after?.exact
+    ? percent(after.exact.right / after.exact.of) + countsText(after.exact, 'held-out answers')
+    : null
 
 export const driftText = ({ changed }: RecordOf<'drift'>): string =>
   `${percent(changed)} of predictions changed on general conversations`

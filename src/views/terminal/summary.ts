@@ -107,11 +107,9 @@ function lossFacts(state: SwarmState, colors: Colors): string[][] {
 }
 
 function answerFacts({ answers }: SwarmState): string[][] {
-  const exact = answers.after && exactMatchText(answers)
+  const exact = exactMatchText(answers)
   return [
-    ...(exact === null
-      ? []
-      : [['exact match', `${exact}, at version ${answers.after?.exact ? answers.after.version : 0}`]]),
+    ...(exact === null ? [] : [['exact match', `${exact}, at version ${answers.after?.version}`]]),
     ...(answers.drift === null ? [] : [['drift', driftText(answers.drift)]]),
   ]
 }

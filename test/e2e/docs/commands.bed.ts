@@ -114,6 +114,8 @@ function supply(folder: string, page: string): void {
     'gcide.txt': text,
     'stories.csv': `title,story\n${'Geese,The geese flew south.\n'.repeat(100)}`,
     'tickets.csv': `text,category\n${'My card is lost.,card\n'.repeat(100)}`,
+    'test.csv': 'text,category\nMy card is gone.,card\n',
+    'new.csv': 'text\nWhere is my card?\n',
     ...(!/^skein example/m.test(textOf(page)) && { 'chats.jsonl': chats, 'test.jsonl': chats }),
     'train.py': loop,
     'single.py': textOf('peers/pytorch/train.py'),

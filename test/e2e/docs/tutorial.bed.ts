@@ -33,7 +33,7 @@ const patternsFor = (block: string): RegExp[] =>
 const bounds = { alone: { answers: 33, drift: 0.25 }, together: { answers: 31, drift: 0.35 } }
 
 function assertAnswers(evaluation: string, least: number): void {
-  const answers = Number(/(\d+) of 40/.exec(evaluation)?.[1])
+  const answers = Math.round(0.4 * Number(/^contains the answer.* ([\d.]+) %/m.exec(evaluation)?.[1]))
   console.log(`      ${answers} of 40 answers are right`)
   assert.ok(answers >= least, evaluation)
 }
@@ -108,7 +108,10 @@ describe('The tutorial with the published model', function () {
       assert.equal(recordsOf(own, 'digest').at(-1)?.version, versions, name)
     }
     assertSameDigests(records)
-    const evaluation = await assertPrints([`skein eval '${friendsRun}' --corpus test.jsonl`], [])
+    const evaluation = await assertPrints(
+      [`skein eval '${friendsRun}' --corpus test.jsonl --metric short`],
+      [],
+    )
     assertAnswers(evaluation, bounds.together.answers)
     assertDrift(records, bounds.together.drift)
   })

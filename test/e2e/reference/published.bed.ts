@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { Results } from '../../../src/lab/scoring/scoreboard.js'
 import { Workplace } from '../../cli/processes.js'
 import { textOf } from '../docs/pages.js'
 import { downloadOrSkip } from './hub.js'
@@ -74,6 +75,30 @@ describe('A published model', function () {
             theirs.answers[i].replace('<|im_end|>', '').trim(),
           )
       })
+
+      if (questions.length > 0)
+        it('answers a table in batches as transformers does', async () => {
+          const table = join(place.folder, 'capitals.csv')
+          const capitals = Object.entries({
+            France: 'Paris',
+            Japan: 'Tokyo',
+            'the United Kingdom': 'London',
+            Italy: 'Rome',
+          })
+          writeFileSync(
+            table,
+            `text,city\n${capitals.map(([of, city]) => `What is the capital of ${of}?,${city}\n`).join('')}`,
+          )
+          const options = '--prompt-column text --answer-column city --length 16 --json'.split(' ')
+          const { models, examples }: Results = JSON.parse(
+            await skein('eval', folder, '--corpus', table, ...options),
+          )
+          assert.equal(models[0].scores['contains the answer'], 1)
+          assert.deepEqual(
+            examples.map(({ answers }) => answers[0]),
+            JSON.parse(runPython('answers.py', join(place.folder, folder), table, '16', '4')),
+          )
+        })
 
       it('writes and answers the same in llama.cpp', async function () {
         const reason = whyNoLlamaCpp()

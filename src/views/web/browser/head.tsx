@@ -97,13 +97,14 @@ const labelAt = (label: string, points: readonly { readonly version: number }[])
 function qualityFacts({ state: { validation, training, best }, curves }: History): Fact[] {
   const ends = endsOf(validation)
   if (ends.length === 0) return training.slice(-1).map((point) => ['training loss', loss(point.loss)])
-  const exact = endsOf(curves.find(({ metric }) => metric === 'exact match')?.points)
+  // A base model hardly ever matches word for word, so a rise from its score would flatter the run.
+  const exact = endsOf(curves.find(({ metric }) => metric === 'exact match')?.points).slice(-1)
   const [measure, value] = quality(ends[ends.length - 1])
   const counts = (exact.at(-1) ?? ends.at(-1))?.exact
   return [
     [labelAt('validation loss', ends), ends.map((point) => loss(point.loss)).join(' → ')],
     exact.length > 0
-      ? [labelAt('accuracy (exact match)', exact), exact.map(({ value }) => percent(value)).join(' → ')]
+      ? [labelAt('accuracy (exact match)', exact), percent(exact[0].value)]
       : [labelAt(measure, ends.slice(-1)), value],
     ...(counts
       ? [[`95 % confidence interval, ${counts.right} of ${counts.of} right`, intervalText(counts)] as const]

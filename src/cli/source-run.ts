@@ -1,0 +1,47 @@
+// Finds the run that a trained model comes from, and the parameters that the run began with.
+import { dirname, join, resolve } from 'node:path'
+import { sha256 } from '../base/node/sha256.js'
+import { currentReaderVersion, type ReaderVersion, readerOf } from '../data/reader-versions.js'
+import { initialParameters } from '../peer/checkpoints/warm-start.js'
+import { loadGenesis } from '../peer/join/founding.js'
+import { type RunPaths, runPaths } from '../peer/store/run-paths.js'
+import type { Genesis } from '../protocol/swarmfile/genesis.js'
+import { digestVector } from '../protocol/vectors/digest.js'
+import { architectureOf } from '../training/model/kinds.js'
+import type { TrainedModel } from './trained-model.js'
+
+export interface SourceRun {
+  readonly paths: RunPaths
+  readonly genesis: Genesis
+}
+
+/** Null if the checkpoint is not in the folder of a run. */
+export async function runOf(checkpoint: string, warn: (message: string) => void): Promise<SourceRun | null> {
+  const paths = runPaths(join(dirname(checkpoint), '..'))
+  if (resolve(paths.checkpoints) !== resolve(dirname(checkpoint))) return null
+  const genesis = await loadGenesis(paths.genesis).catch((error: Error) => warn(error.message))
+  return genesis ? { paths, genesis } : null
+}
+
+/** Answers have to be read as the run learned them, for example as class numbers. Version 4 suits all older runs. */
+export function readerFor(run: SourceRun | null): ReaderVersion {
+  const { learned, rules = 1 } = run?.genesis.data ?? {}
+  return learned !== 'answers' ? currentReaderVersion : readerOf(rules).knowsLayouts ? rules : 4
+}
+
+/**
+ * The parameters with which a fine-tune computes its base model; null if this machine does not have them.
+ * @param from where the base of a full fine-tune is
+ */
+export async function baseParameters(
+  { theta, adapter, transformers, model, data }: TrainedModel,
+  genesis: Genesis | null | undefined,
+  from = genesis?.warmStartFrom,
+): Promise<Float32Array | null> {
+  // Adapters of zero leave their base as it is. To transformers, no parameters mean the model in its folder.
+  if (adapter ?? transformers?.adapter) return new Float32Array(theta.length)
+  if (transformers !== undefined) return theta.length > 0 ? new Float32Array() : null
+  const first =
+    from && (await initialParameters(from, architectureOf(model, data), { initial: async () => theta }))
+  return first && digestVector(first, sha256) === genesis?.warmStart ? first : null
+}
