@@ -69,6 +69,8 @@ export async function evaluateAnswers(
   const { survey, unanswered, columns } = job
   for (const line of leftOutLines({ leftOut: job.testSet.leftOut, blank: 0 })) warn(`Left out: ${line}.`)
   if (survey.count + unanswered === 0) throw withoutQuestions(corpus)
+  if (trained.template === null)
+    warn(`${place} was not trained on conversations, so its answers will make little sense.`)
   if (answers !== undefined && !compare && !metric && unanswered > survey.count) return predict(job, answers)
   if (survey.count === 0)
     throw new UserError(
@@ -121,7 +123,9 @@ async function generate(
     if (side.askable === 0)
       throw dataError(
         `no question of ${options.corpus} can be asked: ${[...problems].at(-1)}`,
-        'change the questions, or use another model',
+        side.contestant.instruction
+          ? 'add --metric short, which needs no instruction'
+          : 'change the questions, or use another model',
       )
   }
   for (const problem of problems) warningOn(io)(`Not answered: ${problem}.`)

@@ -10,7 +10,8 @@ import { endTokensOf } from '../../data/chat/end-tokens.js'
 import { asJson } from '../../data/chat/values.js'
 import type { TestSet } from '../../data/test-set.js'
 import { finalAnswer } from '../../lab/scoring/metrics.js'
-import type { Completion, ModelTrainer } from '../../protocol/ports/trainer.js'
+import { storeError } from '../../peer/store/store-error.js'
+import type { BatchProgress, Completion, ModelTrainer } from '../../protocol/ports/trainer.js'
 import { digestVector } from '../../protocol/vectors/digest.js'
 import { predictionsOf } from '../../training/model/config.js'
 import { several } from '../../views/format/format.js'
@@ -77,16 +78,19 @@ export class GeneratedAnswers {
         for await (const prompts of this.#chunks()) {
           const file = this.#files[chunk++]
           for (const id of (await answersIn(file)).keys()) prompts.delete(id)
-          await trainer.generateAll(
-            trained.theta,
-            { prompts, length, endings },
-            ({ completions, underway }) => {
-              // The line break comes first, so that it ends a line that a crash has cut.
-              for (const completion of completions) appendFileSync(file, `\n${JSON.stringify(completion)}`)
+          await new Promise((resolve, reject) => {
+            const save = ({ completions, underway }: BatchProgress) => {
+              try {
+                // The line break comes first, so that it ends a line that a crash has cut.
+                for (const completion of completions) appendFileSync(file, `\n${JSON.stringify(completion)}`)
+              } catch (error) {
+                reject(storeError('write', file, error))
+              }
               done += completions.length
               progress((done + underway) / left, `${name}: answering ${several(left, 'question')}`)
-            },
-          )
+            }
+            trainer.generateAll(trained.theta, { prompts, length, endings }, save).then(resolve, reject)
+          })
         }
       } finally {
         await trainer.close()

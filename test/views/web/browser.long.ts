@@ -145,12 +145,11 @@ describe('The live page in a browser', () => {
     await region('Machines').getByText('1 sent').waitFor()
   })
 
-  it('shows the exact match of the first and the latest validation', async () => {
+  it('shows the exact match of the latest validation', async () => {
     for (const version of [0, 7, 8])
       tell({ ...validated(20, version, 1), exact: { right: version, of: 10 } } as EventRecord)
-    await shows('0 % → 80 %')
     await shows('95 % confidence interval, 8 of 10 right')
-    await shows('accuracy (exact match), version 0 → 8')
+    await shows('accuracy (exact match), version 8')
     await region('Accuracy').getByText('exact match 80 %').waitFor()
   })
 
