@@ -82,8 +82,8 @@ describe('skein eval on generated answers', () => {
       ['labels', 'better', { accuracy: 1, 'macro-F1': 1 }],
     )
     assert.deepEqual(
-      models.map(({ instruction }) => instruction?.split('\n').slice(1)),
-      [undefined, ['<i>swan', '=goose']],
+      models.map(({ instruction }) => instruction?.split('\n')[0]),
+      [undefined, 'Labels: <i>swan, =goose'],
     )
     const { base_answer: _, ...first } = rowsOf('both.jsonl')[0]
     assert.deepEqual(first, {

@@ -7,6 +7,7 @@ import { opening, UnusableConversation } from '../../data/chat/conversation.js'
 import { type ChatTemplate, TemplateError, templateOf } from '../../data/chat/template.js'
 import { adaptToTemplate } from '../../data/chat/template-support.js'
 import type { Question } from '../../data/test-set.js'
+import type { Metric } from '../../lab/scoring/metrics.js'
 import { sideNames } from '../../lab/scoring/results-text.js'
 import { baseModelIn } from '../../peer/checkpoints/origin.js'
 import { canGrow } from '../../peer/dataset/packed-text.js'
@@ -23,8 +24,7 @@ const MAX_CONTEXT = 16_384
 export class Contestant {
   readonly template: ChatTemplate
   readonly maxContext: number
-  /** Precedes the first question of each conversation. */
-  instruction: string | undefined
+  instruction: Metric['instruction']
 
   constructor(
     readonly name: string,
@@ -71,12 +71,9 @@ export class Contestant {
       0,
       -1,
     )
-    const first = messages.findIndex(({ role }) => role === 'user')
-    if (this.instruction !== undefined && first >= 0)
-      messages[first] = {
-        ...messages[first],
-        content: `${this.instruction}\n\nText: ${messages[first].content}`,
-      }
+    const last = messages.findLastIndex(({ role }) => role === 'user')
+    if (this.instruction !== undefined && last >= 0)
+      messages[last] = { ...messages[last], content: this.instruction(messages[last].content) }
     // A base that thinks by default would reach the length limit before it answers.
     return this.template.ask(messages, tools, this.isBase && !hasReasoning ? { enable_thinking: false } : {})
   }

@@ -197,7 +197,7 @@ async function score(job: Job): Promise<string[]> {
     ...{ model: contestants[0].trained.name, corpus, metric: name, answers: board.count },
     models: sides.map(({ contestant: { name, instruction }, truncated }, at) => ({
       name,
-      instruction,
+      instruction: instruction?.('QUESTION'),
       truncated,
       ...board.tallies[at].summary,
     })),

@@ -14,8 +14,8 @@ export interface Judgement {
 }
 
 export interface Metric {
-  /** What a model that was not trained on the task has to be told before each question. */
-  readonly instruction?: string
+  /** What a model that was not trained on the task is asked in place of a question. */
+  readonly instruction?: (question: string) => string
   judge(answer: string, expected: string): Judgement
 }
 
@@ -33,7 +33,7 @@ export function labelMetric(labels: readonly string[]): Metric {
   )
   /** A sentence stands for the only label that it names. One more word, as in `very positive`, makes another label. */
   const namedIn = (answer: string): string | null => {
-    let rest = phraseOf(answer)
+    let rest = phraseOf(answer.split(' because ')[0])
     const named = new Set<string>()
     for (const [phrase, label] of phrases) {
       if (rest.includes(phrase)) named.add(label)
@@ -43,7 +43,9 @@ export function labelMetric(labels: readonly string[]): Metric {
     return named.size === 1 && isSentence && !/ not /.test(rest) ? [...named][0] : null
   }
   return {
-    instruction: `Classify the text below. Answer with exactly one of these labels, and nothing else:\n${labels.join('\n')}`,
+    // Unless the request comes last, a small model replies to the text itself.
+    instruction: (question) =>
+      `Labels: ${labels.join(labels.join('').includes(',') ? '; ' : ', ')}\n\nText: "${question}"\n\nWhich of the labels fits this text best? Answer only with the label.`,
     judge(answer, expected) {
       const label = labels.includes(answer) ? answer : (bySpaced.get(spaced(answer)) ?? namedIn(answer))
       return { scores: [['accuracy', label === expected]], label }
@@ -66,7 +68,8 @@ function structureScores(given: unknown, wanted: unknown, plain = (leaf: unknown
 }
 
 export const jsonMetric = (format: unknown): Metric => ({
-  instruction: `Answer only with JSON in this format, with the values for the text below:\n${JSON.stringify(format)}`,
+  instruction: (question) =>
+    `Answer only with JSON in this format, with the values for the text below:\n${JSON.stringify(format)}\n\nText: ${question}`,
   judge(answer, expected) {
     const [[given], [wanted]] = [answer, expected].map(jsonIn)
     if (wanted === undefined) return { scores: [['all fields right', answer === expected]] }

@@ -34,7 +34,7 @@ export const conclusions = (results: Results): string[] => [
   ...results.models.flatMap(({ name, instruction, truncated }) => [
     ...(instruction
       ? [
-          `The base was ${results.metric === 'labels' ? 'told the labels' : 'shown the format'} before each question.`,
+          `The base was ${results.metric === 'labels' ? 'told the labels' : 'shown the format'} with each question.`,
         ]
       : []),
     ...(truncated > 0

@@ -39,6 +39,7 @@ describe('The metrics for generated answers', () => {
       '"Card arrival."': 'card_arrival',
       'The label is card_arrival.': 'card_arrival',
       'This mail is not spam': 'not spam',
+      'I choose "card_arrival" because it is not spam': 'card_arrival',
       'Label: c++': 'C++',
       '-1.': '-1',
       card_arrival_is_late: null,
@@ -161,7 +162,7 @@ describe('The choice of a metric', () => {
       '{"who": null, "items": []}',
       '{"who": "Ana", "items": [{"n": 7}]}',
     ]).metric('json')
-    assert.equal(instruction?.split('\n')[1], '{"who":"...","items":[{"n":0}]}')
+    assert.equal(instruction?.('').split('\n')[1], '{"who":"...","items":[{"n":0}]}')
     assert.throws(() => surveyOf('', ['Paris']).metric('json'), /none of its answers is JSON/)
   })
 })
