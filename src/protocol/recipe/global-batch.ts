@@ -89,15 +89,16 @@ export function batchShares(speeds: readonly number[], batches: number, splittin
   })
 }
 
-/**
- * In a run with fewer rounds than this, workers that split a batch learn clearly less from the same data. With Muon they
- * learn as much in longer rounds, which saves most exchanges.
- */
-export const minSplitRounds = (isWhitened = false): number => (isWhitened ? 8 : 24)
+/** In a run with fewer rounds than this, workers that split a batch learn clearly less from the same data. */
+const splitRounds = { usual: 24, perMachineWithMuon: 4 }
+
+/** With Muon, a few machines learn as much in longer rounds, which saves most exchanges. Eight do not. */
+export const minSplitRounds = (machines: number, isWhitened = false): number =>
+  isWhitened ? Math.min(splitRounds.usual, splitRounds.perMachineWithMuon * machines) : splitRounds.usual
 
 /** Returns the multiplier on the number of epochs that compensates for a run with too few rounds. */
-export const epochFactorFor = (rounds: number, isWhitened?: boolean): number =>
-  Math.max(1, minSplitRounds(isWhitened) / rounds) ** 0.3
+export const epochFactorFor = (rounds: number, needed = splitRounds.usual): number =>
+  Math.max(1, needed / rounds) ** 0.3
 
 interface LinkedMachine {
   /** The machine's speed in full batches per second. */
@@ -111,7 +112,7 @@ interface LinkedMachine {
  * so the fastest machine often waits for a late transfer. Other machines make up for that only if they add a
  * fifth to its speed.
  */
-const roundsOnFastLinks = 4 * minSplitRounds()
+const roundsOnFastLinks = 4 * splitRounds.usual
 const minGainOnSlowLinks = 1.2
 
 /**
@@ -134,7 +135,7 @@ export function selectFastestSubset<One extends LinkedMachine>(
     const perBatch = fixed / topSpeed + (1 - fixed) / totalSpeed
     const rounds = (batches * perBatch) / roundSeconds
     if (i > 0 && rounds < roundsOnFastLinks && totalSpeed < minGainOnSlowLinks * topSpeed) continue
-    const seconds = perBatch * epochFactorFor(rounds, isWhitened)
+    const seconds = perBatch * epochFactorFor(rounds, minSplitRounds(i + 1, isWhitened))
     if (seconds <= best.seconds) best = { size: i + 1, seconds }
   }
   return best.size > 0

@@ -139,7 +139,10 @@ function nextEpochFactor(
   if (used >= 1) return epochFactor
   // A very short run has few rounds too, but workers do not drift apart in so few steps.
   const rounds = Math.max(minSequentialSteps, length / epochFactor) / localSteps
-  const wanted = Math.min(workers.length, epochFactorFor(rounds, whitensAdapters(run)))
+  const wanted = Math.min(
+    workers.length,
+    epochFactorFor(rounds, minSplitRounds(workers.length, whitensAdapters(run))),
+  )
   return toTwoDigits(Math.max(1, wanted, used * epochFactor))
 }
 
@@ -258,7 +261,7 @@ function roundLengthWithOverlap(
     run.inner.split ? Math.min(maxSteps, length / enoughRounds) : usual,
     Math.min(
       Math.max(minSteps, upkeep / upkeepShare),
-      length / epochFactor / minSplitRounds(whitensAdapters(run)),
+      length / epochFactor / minSplitRounds(workers.length, whitensAdapters(run)),
     ),
     Math.min(longest, ...transfers),
     // A GPU keeps training during encoding and outer steps, so a round only has to outlast them.

@@ -59,10 +59,12 @@ describe('The optimizer of adapters', () => {
   ])
     it(`stays AdamW with run.${set}`, () => assert.deepEqual(fitted(facts, set), runWith(set)))
 
-  it('stays AdamW for labels if several machines start together', () =>
+  it('stays AdamW for labels if more than two machines start together', () =>
     assert.deepEqual(
-      [facts, labels].map((one) => fitted(one, 'startPeers=4').inner.method),
-      ['muon', 'adamw'],
+      [fitted(facts, 'startPeers=3'), fitted(labels, 'startPeers=2'), fitted(labels, 'startPeers=3')].map(
+        ({ inner }) => inner.method,
+      ),
+      ['muon', 'muon', 'adamw'],
     ))
 
   it('stays AdamW if the frozen weights are small, or were not measured', () => {
@@ -124,7 +126,7 @@ describe('Adapters with Muon', () => {
     assert.deepEqual([80, 160].map(shareOf), [0.5, 1])
   })
 
-  it('exchange a third as often as with AdamW in a short run, without more epochs', () => {
+  it('exchange a third as often as with AdamW in a short run on two machines, without more epochs', () => {
     const tunings = [muon, 'inner.method=adamw'].map((method) =>
       tuningFor({
         ...modelOf(runWith(method, 'inner.split=true', 'inner.overlap=true')),
