@@ -2,6 +2,7 @@
 // Training never passes through SSH, so every host needs a connection of its own to some member.
 
 import { isIPv6 } from 'node:net'
+import { hostname as ownName } from 'node:os'
 import { isDeepStrictEqual } from 'node:util'
 import { sha256 } from '../../base/node/sha256.js'
 import { UserError } from '../../base/user-error.js'
@@ -22,7 +23,7 @@ export type Route =
 
 /** What is known about a host so far. */
 export interface HostCheck {
-  readonly host: Host
+  host: Host
   /** Whether it was added because other hosts have no route out. Its peer does not train. */
   readonly isJumpHost: boolean
   agent?: Agent
@@ -50,6 +51,7 @@ export interface CheckSettings {
 const PORTS = { first: 20_000, count: 10_000 }
 /** How many other hosts one tries to connect to. */
 const MAX_PROBED = 16
+const MAX_SLOTS = 256
 
 export const addressAt = (ip: string, port: number | string): string =>
   `/ip${isIPv6(ip) ? 6 : 4}/${ip}/tcp/${port}`
@@ -78,9 +80,13 @@ export async function checkHosts(
   if (here === null) throw portInUse(settings.port)
   const checks: HostCheck[] = []
   const add = async (added: readonly Host[], isJumpHost: boolean) => {
-    const fresh = added.map((host) => ({ host, isJumpHost }))
+    const fresh = added.map((host): HostCheck => ({ host, isJumpHost }))
     checks.push(...fresh)
     await forEachHealthy(fresh, (check) => checkOne(check, here, settings, connector))
+    // This machine's peer is the founder, so it needs no SSH server.
+    const [own, ...more] = fresh.filter((check) => check.isThisMachine || namesThisMachine(check.host, here))
+    if (own && !own.agent && !isJumpHost && more.length === 0 && fresh.length > 1)
+      Object.assign(own, { problem: undefined, isThisMachine: true })
     await routeThroughMembers(checks)
   }
   try {
@@ -93,7 +99,8 @@ export async function checkHosts(
   }
   await forEachHealthy(checks, async (check) => {
     await check.agent?.ssh.call('stopListening')
-    if (check.route === undefined && !settings.hasOtherWay) throw noRoute(check, checks, settings)
+    if (check.route === undefined && !settings.hasOtherWay && !check.isThisMachine)
+      throw noRoute(check, checks, settings)
     check.route ??= { kind: 'unchecked' }
   })
   const needs = ({ route, problem, jump }: HostCheck, other: HostCheck) =>
@@ -109,7 +116,7 @@ async function checkOne(
   settings: CheckSettings,
   connector: Connector,
 ): Promise<void> {
-  check.agent = await connector.connect(check.host)
+  check.agent = await logIn(check, connector)
   const { ssh } = check.agent
   const { hostname, jump } = await configOf(check.host)
   // The same port in every session, so that the addresses which peers remember stay valid.
@@ -129,6 +136,22 @@ async function checkOne(
   // Two machines behind different routers may have the same addresses.
   Object.assign(check, { target, jump, isThisMachine: isThisMachine && direct !== null })
   if (reached !== null) check.route = { kind: direct === null ? 'dialed' : 'direct', ip: reached.ip }
+}
+
+const namesThisMachine = ({ hostname, user, port }: Host, { addresses }: ProbeTarget): boolean =>
+  !user && !port && ['localhost', ownName(), ownName().split('.')[0], ...addresses].includes(hostname)
+
+/** In the lists of Horovod and MPICH, `a:4` means four slots. So a low port that cannot be reached is taken for such a count. */
+async function logIn(check: HostCheck, connector: Connector): Promise<Agent> {
+  const { port, ...withoutPort } = check.host
+  try {
+    return await connector.connect(check.host)
+  } catch (error) {
+    const maybeSlots = port !== undefined && port !== 22 && port <= MAX_SLOTS
+    if (!maybeSlots || !/connect (to host|failed)/.test((error as Error).message)) throw error
+    check.host = withoutPort
+    return connector.connect(check.host)
+  }
 }
 
 const isStranded = ({ route, problem }: HostCheck): boolean => route === undefined && problem === undefined

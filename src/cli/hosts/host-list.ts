@@ -45,26 +45,60 @@ const listOf = (hosts: readonly Host[]): string =>
 const hostsError = (message: string, remedy: string) => new UserError('usage', `--hosts: ${message}`, remedy)
 const syntax = 'write each host as [CLUSTER:][USER@]HOST[:PORT], as in north:a,south:ada@c,east:[2001:db8::7]'
 
+/** Host files of MPI and DeepSpeed have settings such as `slots=8`. A single peer uses all of a host. */
+const commentOrSetting = /#.*|\s(slots|max[-_]slots|cpu|count|ifhn) ?= ?\S+/g
+const MAX_HOSTS = 10_000
+
+/** Writes out Slurm's `node[01-04,07]`. @throws UserError */
+function expandRanges(list: string): string {
+  let count = 0
+  const expand = (entry: string): string[] => {
+    const [, before, ranges, after] =
+      /^(.*?[\w.-])\[(\d+(?:-\d+)?(?:,\d+(?:-\d+)?)*)\](.*)$/.exec(entry) ?? []
+    if (ranges === undefined) return [entry]
+    return ranges.split(',').flatMap((range) => {
+      const [first, last = first] = range.split('-')
+      const length = Number(last) - Number(first) + 1
+      count += length
+      if (!(length > 0 && count <= MAX_HOSTS))
+        throw hostsError(
+          `the range ${range} is empty, or makes more than ${MAX_HOSTS} hosts`,
+          'write it as in node[01-04]',
+        )
+      const numbers = Array.from({ length }, (_, i) => String(Number(first) + i).padStart(first.length, '0'))
+      return numbers.flatMap((number) => expand(before + number + after))
+    })
+  }
+  return list
+    .split(/,(?![\d,-]*\])/)
+    .flatMap(expand)
+    .join(',')
+}
+
 /** @param values lists of hosts, or paths of files @throws UserError */
 export function readHosts(values: readonly string[]): readonly Host[] {
-  const hosts = values.flatMap((value) => {
+  const listed = values.flatMap((value) => {
     const isFile = !value.includes(',') && statSync(value, { throwIfNoEntry: false })?.isDirectory() === false
     if (isFile)
       return decodeText(readFileSync(value))
         .split(/\r\n?|\n/)
-        .flatMap((line, at) => parseHosts(line.replace(/#.*/, ''), ` in line ${at + 1} of ${value}`))
+        .flatMap((line, at) =>
+          parseHosts(expandRanges(line.replace(commentOrSetting, '')), ` in line ${at + 1} of ${value}`),
+        )
     if (/^[^:]*\/|\.txt$/.test(value))
       throw hostsError(
         `there is no file ${value}`,
         'check its path, or list the hosts with commas between them',
       )
-    return parseHosts(value)
+    return parseHosts(expandRanges(value))
   })
+  // PBS repeats a host for each of its cores.
+  const hosts = [...new Map(listed.map((host) => [listOf([host]), host])).values()]
   if (hosts.length === 0) throw hostsError('no host is named', syntax)
   const twice = hosts.map(labelOf).find((label, at, all) => all.indexOf(label) < at)
   if (twice !== undefined)
     throw hostsError(
-      `${twice} is named twice`,
+      `${twice} is named twice, in different clusters`,
       'name it once; with --device all, its peer uses all of its GPUs',
     )
   return hosts

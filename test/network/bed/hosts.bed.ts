@@ -227,7 +227,8 @@ describe('One command', function () {
   it('stops the hosts of a laptop behind a router, even without SSH or after it was killed, and outlives a host (extended)', async () => {
     const [laptop, a, b] = await cloud()
     writeSwarm(100_000, { devices: { count: 1, secondsPerStep: [0.2] } })
-    const up = ssh.skein(laptop, 'up', 'swarm.yaml', '--hosts', 'a,b', '--threads', '1')
+    // As Horovod writes it. The laptop has no SSH server.
+    const up = ssh.skein(laptop, 'up', 'swarm.yaml', '--hosts', 'localhost:2,a:4,b', '--threads', '1')
     await train(up, ['a', 'b'])
     await threeVote(up)
     const unblock = ssh.block(a)
