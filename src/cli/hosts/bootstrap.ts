@@ -2,6 +2,7 @@
 
 import { quoted } from '../../base/node/shell.js'
 import { oldestNode } from '../node-version.js'
+import { loginEnvironment } from './login-environment.js'
 
 /** Precedes every answer, because the start-up files of a shell may print anything. */
 export const MARK = '@skein@'
@@ -109,21 +110,17 @@ async function serve(mark: string): Promise<void> {
   answer({ call: 0 })
 }
 
-/**
- * One line for `sh`. A command over SSH lacks the environment of a login, where modules and conda set theirs up. nvm
- * usually does so only in an interactive shell. Answers call 0, with an error that is Node's version if none fits.
- */
+/** One line for `sh`. It answers call 0, with an error that has Node's version and path if none fits. */
 export function startScript(): string {
   const [major, minor] = oldestNode
   const check = `v=process.versions.node.split(".");process.exit(v[0]*1000+ +v[1]<${major * 1000 + minor}?1:0)`
   const source = `eval(${JSON.stringify(`(${serve})(${JSON.stringify(MARK)})`)})`
   return [
-    `adopt() { command eval "$(echo 'exec /bin/sh -c "echo ${MARK}; export -p"' | "$SHELL" $1 2>/dev/null | { echo; cat; } | sed '1,/${MARK}$/d')"; }`,
     `fits() { node -e '${check}' </dev/null >/dev/null 2>&1; }`,
     'plain=$PATH',
-    'adopt -l',
-    'fits || { adopt -i; fits; } || { PATH=$plain:$PATH; fits; } || {' +
-      ` printf '${MARK}{"call":0,"error":"%s"}\\n' "$(node -v 2>/dev/null)"; exit; }`,
+    ...loginEnvironment,
+    `fits || { adopt "$SHELL" -i; fits; } || { PATH=$plain:$PATH; fits; } || { adopt "$SHELL" -l; fits; } || {` +
+      ` printf '${MARK}{"call":0,"error":"%s %s"}\\n' "$(node -v 2>/dev/null)" "$(command -v node | tr -d '"\\\\')"; exit; }`,
     `exec node -e ${quoted(source, 'linux')}`,
   ].join('; ')
 }

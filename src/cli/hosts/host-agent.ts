@@ -44,9 +44,13 @@ const listener = new ProbeListener()
 export const listen = (ports: readonly number[]): Promise<ProbeTarget | null> => listener.open(ports)
 export const stopListening = (): void => listener.close()
 
-/** Changes to a folder if the host has it, and otherwise stays in the home. */
+/** Changes to a folder if this account can, and otherwise stays in the home. */
 function enter(folder: string): void {
-  if (existsSync(folder)) process.chdir(folder)
+  try {
+    process.chdir(folder)
+  } catch {
+    // `missing` reports any file that the run needs from there.
+  }
 }
 
 /** Those of the files, folders or glob patterns that the host lacks. */

@@ -133,8 +133,9 @@ function answerIn(line: string): { call: number; value?: unknown; error?: string
 const login = (host: Host): string => `\`${commandLine(destinationOf(host), 'ssh')}\``
 const noQuestions = (host: Host): string => `check that ${login(host)} logs in without asking anything`
 
-/** @param version what `node -v` printed on a host where Node did not pass the check */
-export function nodeError(host: Host, version: string): UserError {
+/** @param found the version and path of a Node that did not pass the check */
+export function nodeError(host: Host, found: string): UserError {
+  const [version, ...path] = found.split(' ')
   if (nodeVersionProblem(version.slice(1)) === null)
     return new UserError(
       'config',
@@ -143,8 +144,10 @@ export function nodeError(host: Host, version: string): UserError {
     )
   return new UserError(
     'config',
-    version === '' ? 'Node is not installed, or not in the PATH' : `Node ${version} is too old`,
-    `install Node ${oldestNode.join('.')} or newer, for example with nvm, or load its module in the shell's profile`,
+    version === ''
+      ? 'Node is not installed, or not in the PATH'
+      : `Node ${version} is too old (${path.join(' ')})`,
+    `install Node ${oldestNode.join('.')} or newer, for example with nvm; if a login there has one, skein could not follow the start-up files, so add its folder to PATH in ~/.profile`,
   )
 }
 

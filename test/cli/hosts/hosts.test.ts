@@ -2,8 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { appendFileSync, existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
+import { isRunning } from '../../../src/base/node/process-identity.js'
 import { MARK, remoteCommand, startScript } from '../../../src/cli/hosts/bootstrap.js'
 import type { HostCheck } from '../../../src/cli/hosts/checks.js'
 import { poll } from '../../../src/cli/hosts/host-agent.js'
@@ -65,7 +66,19 @@ describe('With --hosts,', () => {
     it('can be a file from Windows, whose errors name the line', () => {
       const file = (text: string) => [write('hosts', Buffer.from(`\uFEFF${text}`, 'utf16le'))]
       assert.deepEqual(readHosts(file('# GPUs\r\n\r\nnorth:a # fast\r\nb, c')), parseHosts('north:a,b,c'))
-      assert.throws(() => readHosts(file('a\r\nb slots=4')), /"b slots=4" in line 2 of/)
+      assert.throws(() => readHosts(file('a\r\nb c')), /"b c" in line 2 of/)
+    })
+
+    it('can be that of MPI, DeepSpeed, PBS or Slurm', () => {
+      assert.deepEqual(
+        readHosts([write('hosts', 'a slots=2 max_slots=4\nb\tslots = 8\nb\na\n')]),
+        parseHosts('a,b'),
+      )
+      assert.deepEqual(
+        readHosts(['x:n[09-10,12],r[1-2]n[3].org,[fd00::9]']),
+        parseHosts('x:n09,x:n10,x:n12,r1n3.org,r2n3.org,fd00::9'),
+      )
+      for (const list of ['n[4-1]', 'n[1-999]x[1-999]']) assert.throws(() => readHosts([list]), /the range/)
     })
 
     it('is checked in a run folder too', () => {
@@ -151,7 +164,23 @@ describe('With --hosts,', () => {
   describe('Node is found in the start-up files of', () => {
     const node = dirname(process.execPath)
     const old = 'export PATH="$HOME/old:$PATH"'
+    const chosen = `export PATH="${node}:$PATH" CHOSEN="it's so"`
+    /** Like Debian's files, in which only an interactive shell gets to the user's lines. */
+    const stock = (lines: string, profile = old) => ({
+      '.profile': `${profile}\n. ~/.bashrc`,
+      '.bashrc': `case $- in *i*) ;; *) return;; esac\n${lines}`,
+    })
     const shells: Record<string, Record<string, string>> = {
+      'bash with variables that only .bashrc sets': stock(chosen, `PATH="${node}:$PATH"`),
+      'bash that loads it on first use': stock(`node() { unset -f node; ${chosen}; node "$@"; }`),
+      'bash that starts tmux': stock(`${chosen}\n[ -n "$TMUX" ] || exec false`),
+      ...(process.platform === 'linux' && {
+        'bash that becomes another shell': { ...stock('ENV=~/.shrc exec sh'), '.shrc': chosen },
+        ...(existsSync('/usr/bin/ssh-agent') && {
+          'bash with ssh-agent as a job': stock(`${chosen}\neval $(ssh-agent); echo $SSH_AGENT_PID >~/job`),
+        }),
+        'bash with a background job': stock(`${chosen}\nsleep 200 & echo $! >~/job`),
+      }),
       bash: { '.profile': old, '.bashrc': `printf hello; export PATH="${node}:$PATH" CHOSEN="it's so"` },
       zsh: { '.zprofile': old, '.zshrc': `printf hello; export PATH="${node}:$PATH" CHOSEN="it's so"` },
       tcsh: {
@@ -162,14 +191,16 @@ describe('With --hosts,', () => {
         '.config/fish/config.fish': `printf hello; if status is-login; set -gx PATH "${node}" $PATH; set -gx CHOSEN "it's so"; end`,
       },
     }
-    for (const [name, files] of Object.entries(shells).filter(([name]) => existsSync(`/bin/${name}`)))
+    for (const [name, files] of Object.entries(shells).filter(([name]) =>
+      existsSync(`/bin/${name.split(' ')[0]}`),
+    ))
       it(name, () => {
         write('old/node', '#!/bin/sh\nexit 1\n')
         for (const [path, text] of Object.entries(files)) write(path, text)
         const shows = write('shows.cjs', 'console.error(process.env.CHOSEN)')
         const env = {
           HOME: folder(),
-          SHELL: `/bin/${name}`,
+          SHELL: `/bin/${name.split(' ')[0]}`,
           PATH: `${folder()}/old:/usr/bin:/bin`,
           NODE_OPTIONS: `--require "${shows}"`,
         }
@@ -178,6 +209,7 @@ describe('With --hosts,', () => {
         const { stdout, stderr } = spawnSync(env.SHELL, ['-c', remoteCommand], options)
         assert.ok(stdout.endsWith(`${MARK}{"call":0}\n`), stdout + stderr)
         assert.match(stderr, /it's so/)
+        if (name.endsWith('job')) assert.ok(!isRunning(Number(readFileSync(join(folder(), 'job'), 'utf8'))))
       })
   })
 
