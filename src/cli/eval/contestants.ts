@@ -106,9 +106,9 @@ export async function contestantsFor(
   if (theta !== null) return against({ ...trained, theta })
   throw new UserError(
     'usage',
-    origin?.base?.name === undefined
+    (origin?.base ?? run?.genesis.warmStart) === undefined
       ? `${place} has no base model to compare with`
-      : `skein does not know where the base of ${place} is (${origin.base.name})`,
+      : `skein does not know where the base of ${place} is`,
     'name the other model after --compare: a run, a folder or hf://OWNER/NAME',
   )
 }

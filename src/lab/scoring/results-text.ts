@@ -49,12 +49,17 @@ export const sideNames = { tuned: 'fine-tune', base: 'base' }
 const subject = (name: string, article = 'the'): string =>
   Object.values(sideNames).includes(name) ? `${article} ${name}` : name
 
-function verdictOf({ models: [own, other], difference }: Results): string[] {
+function verdictOf({ models: [own, other], difference, metric }: Results): string[] {
   if (difference === undefined || other === undefined) return []
   const { verdict, mean, better, worse, confidenceInterval } = difference
   const [score] = Object.keys(own.scores)
   if (verdict === 'same')
-    return [`No difference in "${score}": both models score the same on every question.`]
+    return [
+      `No difference in "${score}": both models score the same on every question.`,
+      ...(own.scores[score] === 0 && metric !== 'chrf'
+        ? ['Neither got any answer right; --metric chrf gives partial credit.']
+        : []),
+    ]
   const [low, high] = confidenceInterval.map(points)
   const claim =
     verdict === 'unclear'

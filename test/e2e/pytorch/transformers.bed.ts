@@ -116,6 +116,12 @@ describe('A model of transformers', () => {
       lossOf('llama', ...own),
     ])
     assert.ok(Math.abs(ours - theirs) < 1e-5 && ours < before - 0.01, `${theirs} and ${ours}, from ${before}`)
+    writeFileSync(join(place.folder, 'one.csv'), 'question,answer\nWho flies?,Geese\n')
+    const compared = await skein(
+      ...'eval whole --corpus one.csv --compare tuned --length 8 --json'.split(' '),
+    )
+    const [ofRun, ofExport] = JSON.parse(compared).examples[0].answers
+    assert.equal(ofRun, ofExport)
   })
 
   async function opened(devices: number[] | null, warn: (message: string) => void, maxMemory?: number) {

@@ -3,14 +3,15 @@
 import csv
 import json
 import sys
+from typing import Any
 
 import torch
 from transformers import AutoModelForCausalLM, AutoTokenizer
 
 folder, table = sys.argv[1:3]
 length, batch_size = map(int, sys.argv[3:])
-tokenizer = AutoTokenizer.from_pretrained(folder, padding_side="left")
-model = AutoModelForCausalLM.from_pretrained(folder, dtype=torch.float32)
+tokenizer: Any = AutoTokenizer.from_pretrained(folder, padding_side="left")
+model: Any = AutoModelForCausalLM.from_pretrained(folder, dtype=torch.float32)
 with open(table, encoding="utf-8", newline="") as file:
     questions = [row["text"] for row in csv.DictReader(file)]
 # Batches of similar lengths need the least padding.

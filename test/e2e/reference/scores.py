@@ -3,7 +3,7 @@
 import json
 import sys
 
-from sacrebleu.metrics import CHRF
+from sacrebleu.metrics.chrf import CHRF
 from scipy.stats import binomtest, ttest_rel
 from sklearn.metrics import accuracy_score, f1_score
 
