@@ -47,7 +47,7 @@ export function chooseAdapterOptimizer(
     packing !== undefined &&
     hasFewShortAnswers(packing, batch) &&
     // On labels, Muon loses a few points of accuracy when many machines share the run.
-    !(packing.labels && run.startPeers > 2)
+    !(packing.labels && run.startPeers > 4)
   if (!isBetter && !whitensAdapters(run)) return {}
   return { 'inner.method': 'muon', ...(recipeChooses(run, 'inner.beta1') && { 'inner.beta1': momentum }) }
 }

@@ -59,9 +59,9 @@ describe('The optimizer of adapters', () => {
   ])
     it(`stays AdamW with run.${set}`, () => assert.deepEqual(fitted(facts, set), runWith(set)))
 
-  it('stays AdamW for labels if more than two machines start together', () =>
+  it('stays AdamW for labels if more than four machines start together', () =>
     assert.deepEqual(
-      [fitted(facts, 'startPeers=3'), fitted(labels, 'startPeers=2'), fitted(labels, 'startPeers=3')].map(
+      [fitted(facts, 'startPeers=5'), fitted(labels, 'startPeers=4'), fitted(labels, 'startPeers=5')].map(
         ({ inner }) => inner.method,
       ),
       ['muon', 'muon', 'adamw'],
