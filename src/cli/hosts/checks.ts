@@ -138,8 +138,12 @@ async function checkOne(
   if (reached !== null) check.route = { kind: direct === null ? 'dialed' : 'direct', ip: reached.ip }
 }
 
+const mayBeSlots = (port?: number): boolean => port !== undefined && port !== 22 && port <= MAX_SLOTS
+
 const namesThisMachine = ({ hostname, user, port }: Host, { addresses }: ProbeTarget): boolean =>
-  !user && !port && ['localhost', ownName(), ownName().split('.')[0], ...addresses].includes(hostname)
+  !user &&
+  (!port || mayBeSlots(port)) &&
+  ['localhost', ownName(), ownName().split('.')[0], ...addresses].includes(hostname)
 
 /** In the lists of Horovod and MPICH, `a:4` means four slots. So a low port that cannot be reached is taken for such a count. */
 async function logIn(check: HostCheck, connector: Connector): Promise<Agent> {
@@ -147,10 +151,11 @@ async function logIn(check: HostCheck, connector: Connector): Promise<Agent> {
   try {
     return await connector.connect(check.host)
   } catch (error) {
-    const maybeSlots = port !== undefined && port !== 22 && port <= MAX_SLOTS
-    if (!maybeSlots || !/connect (to host|failed)/.test((error as Error).message)) throw error
+    if (!mayBeSlots(port) || !/connect (to host|failed)/.test((error as Error).message)) throw error
+    // A host that is merely switched off keeps its port, by which a resumed run knows it.
+    const agent = await connector.connect(withoutPort)
     check.host = withoutPort
-    return connector.connect(check.host)
+    return agent
   }
 }
 
