@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Command } from 'commander'
 import { quoted } from '../base/node/shell.js'
 import { columnKeys, type DataLayout, withoutLayout } from '../protocol/swarmfile/data-layout.js'
-import type { RunOptions } from './run-options.js'
+import type { RunOptions } from './options/run-options.js'
 
 /** The model that suggested commands fine-tune. It is small enough for any machine. */
 export const exampleModel = 'hf://HuggingFaceTB/SmolLM2-135M-Instruct'

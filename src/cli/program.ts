@@ -4,11 +4,11 @@ import { Command, Help, Option } from 'commander'
 import { packageVersion } from '../base/node/program-version.js'
 import { exampleModel, programName } from './command-line.js'
 import type { CommandContext, ExitCode } from './context.js'
-import { groupedHelp } from './help-groups.js'
-import { manualHelp } from './manual.js'
+import { groupedHelp } from './help/help-groups.js'
+import { manualHelp } from './help/manual.js'
+import { shortenHelp, whereToReadOn } from './help/short-help.js'
+import { splitAtMark } from './options/own-command.js'
 import { printError } from './output/errors.js'
-import { shortenHelp, whereToReadOn } from './short-help.js'
-import { splitAtMark } from './supervisor/own-command.js'
 
 type AddCommand = (program: Command, context: CommandContext, exit: (code: ExitCode) => void) => void
 
@@ -61,7 +61,7 @@ export async function runCommandLine(args: readonly string[], context: CommandCo
     if (command !== undefined) program.setOptionValue('command', command)
     const [name, ...rest] = withHelpAsOption(own.filter((arg) => arg !== '--verbose'))
     if (name !== undefined && !name.startsWith('-') && !commandNames.includes(name)) {
-      const { suggestCommand } = await import('./suggested-command.js')
+      const { suggestCommand } = await import('./help/suggested-command.js')
       suggestCommand(program, name, isVerbose ? ['--verbose', ...rest] : rest)
     }
     await program.parseAsync(commandNames.includes(name) ? withHelpAsOption(own) : own, { from: 'user' })

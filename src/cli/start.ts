@@ -1,9 +1,9 @@
 // Runs the command line of this process.
 
 import { Io } from './io.js'
+import { tuneGarbageCollector } from './launch/gc-tuning.js'
 import { runCommandLine } from './program.js'
 import { receiveInterrupts } from './supervisor/child-channel.js'
-import { tuneGarbageCollector } from './supervisor/gc-tuning.js'
 
 /** @param script the script that child processes run */
 export async function start(script: string): Promise<void> {

@@ -40,8 +40,8 @@ import type { ModelChoice } from '../protocol/swarmfile/model-schema.js'
 import { group } from '../protocol/swarmfile/unvalidated.js'
 import { openTrainer } from '../training/engine/threads/thread-trainer.js'
 import { architectureOf, type DataShape } from '../training/model/kinds.js'
-import { ollamaNameError } from './ollama-names.js'
-import { deviceOf, type EngineOptions } from './run-options.js'
+import { ollamaNameError } from './help/ollama-names.js'
+import { deviceOf, type EngineOptions } from './options/run-options.js'
 
 /** All that is known without reading the weights. */
 export interface DescribedModel {

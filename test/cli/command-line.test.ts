@@ -5,8 +5,8 @@ import { resolve } from 'node:path'
 import { Command } from 'commander'
 import { quoted } from '../../src/base/node/shell.js'
 import { commandLine, programName, resumeCommand } from '../../src/cli/command-line.js'
-import { addNetworkOptions } from '../../src/cli/network-options.js'
-import { addRunOptions, type RunOptions } from '../../src/cli/run-options.js'
+import { addNetworkOptions } from '../../src/cli/options/network-options.js'
+import { addRunOptions, type RunOptions } from '../../src/cli/options/run-options.js'
 
 describe('A printed command line', () => {
   const given = (...args: string[]) => {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { warmStartIn } from '../../src/cli/from-option.js'
+import { warmStartIn } from '../../src/cli/options/from-option.js'
 import { LabProgress } from '../../src/cli/output/lab-progress.js'
 import { measuresOf } from '../../src/lab/experiments/measures.js'
 import { Plan } from '../../src/lab/experiments/plan.js'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { runId } from '../../src/base/ids.js'
-import { readTarget } from '../../src/cli/targets.js'
+import { readTarget } from '../../src/cli/options/targets.js'
 import { writeTicket } from '../../src/protocol/wire/ticket.js'
 import { ownFolder } from '../network/bed/on-bed.js'
 

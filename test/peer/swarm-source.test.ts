@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { UserError } from '../../src/base/user-error.js'
-import { loadSavedOptions, saveOptions } from '../../src/cli/supervisor/saved-options.js'
+import { loadSavedOptions, saveOptions } from '../../src/cli/launch/saved-options.js'
 import { lastingPath, readSwarmFile } from '../../src/peer/swarm-source.js'
 
 describe('A swarm file', () => {

@@ -12,7 +12,7 @@ import { type BenchResult, thisMachine } from '../../lab/bench/result.js'
 import { clean, percent } from '../../views/format/format.js'
 import type { Column } from '../../views/terminal/table.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { wholeNumber } from '../run-options.js'
+import { wholeNumber } from '../options/run-options.js'
 import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
 import { BenchSwarm, benchPeers, fiveVoters } from './bench-swarm.js'
 import {

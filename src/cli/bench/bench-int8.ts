@@ -5,8 +5,8 @@ import type { Int8Result, Int8Row } from '../../lab/bench/finetune/int8-bench.js
 import { readSwarmFile } from '../../peer/swarm-source.js'
 import { loss } from '../../views/format/format.js'
 import type { CommandContext } from '../context.js'
-import { assignmentsFrom } from '../from-option.js'
-import { collect, wholeNumber } from '../run-options.js'
+import { assignmentsFrom } from '../options/from-option.js'
+import { collect, wholeNumber } from '../options/run-options.js'
 import { jsonOption, printResult, resultTable, right } from './runner.js'
 
 interface BenchInt8Options {

@@ -12,7 +12,7 @@ import { type BenchResult, thisMachine } from '../../lab/bench/result.js'
 import { writeFileAtomically } from '../../peer/store/atomic.js'
 import type { Column } from '../../views/terminal/table.js'
 import type { CommandContext } from '../context.js'
-import { wholeNumber } from '../run-options.js'
+import { wholeNumber } from '../options/run-options.js'
 import { jsonOption, left, oneOf, printResult, readResult, resultTable, right } from './runner.js'
 
 interface BenchNetworkOptions {

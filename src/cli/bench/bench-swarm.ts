@@ -8,8 +8,8 @@ import { readRecords } from '../../lab/faults/event-file.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import type { RunRecord } from '../../protocol/records.js'
+import { splitBootstrap } from '../launch/inherited-tickets.js'
 import { startChild } from '../supervisor/child-process.js'
-import { splitBootstrap } from '../supervisor/inherited-tickets.js'
 import { Supervisor, type SwarmEnd } from '../supervisor/supervisor.js'
 
 /** The peers of the swarm. All of them are voters. */

@@ -6,7 +6,7 @@ import type { BenchResult } from '../../lab/bench/result.js'
 import { count } from '../../views/format/format.js'
 import type { Column } from '../../views/terminal/table.js'
 import type { CommandContext } from '../context.js'
-import { wholeNumber } from '../run-options.js'
+import { wholeNumber } from '../options/run-options.js'
 import { jsonOption, left, printResult, resultTable, right } from './runner.js'
 
 /** Size of the preset paper-60m with a byte vocabulary. */

@@ -16,9 +16,6 @@ import { isTicket } from '../../protocol/wire/ticket.js'
 import { cleanLines } from '../../views/format/format.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import type { Io } from '../io.js'
-import { type Check, firstReason, wouldWork } from '../output/doctor-check.js'
-import { checksOf } from '../output/doctor-checks.js'
-import { withProgress } from '../output/progress.js'
 import {
   addEngineOptions,
   addLayoutOptions,
@@ -27,8 +24,11 @@ import {
   type EngineOptions,
   optionFor,
   threadsFor,
-} from '../run-options.js'
-import { expandTicketFile, readTarget, type Target } from '../targets.js'
+} from '../options/run-options.js'
+import { expandTicketFile, readTarget, type Target } from '../options/targets.js'
+import { type Check, firstReason, wouldWork } from '../output/doctor-check.js'
+import { checksOf } from '../output/doctor-checks.js'
+import { withProgress } from '../output/progress.js'
 import { looksLikeAddress } from './status.js'
 
 interface DoctorOptions

@@ -16,15 +16,15 @@ import { writeFileAtomically } from '../../peer/store/atomic.js'
 import { namesIn } from '../../peer/store/versioned-files.js'
 import { elements } from '../../protocol/vectors/layout.js'
 import { architectureOf } from '../../training/model/kinds.js'
-import { type CheckpointOption, checkpointNote, checkpointOption } from '../checkpoint-option.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { exportTransformers } from '../export-transformers.js'
+import { type CheckpointOption, checkpointNote, checkpointOption } from '../options/checkpoint-option.js'
 import {
   fetchModelArgument,
   loadModelArgument,
   MODEL_ARGUMENT_HELP,
   withModelProgress,
-} from '../model-argument.js'
+} from '../options/model-argument.js'
 import { adapterUsage, folderUsage, ggufUsage, multimodalAdapterUsage } from '../output/export-usage.js'
 import { modelCard } from '../output/model-card.js'
 import { type OnProgress, warningOn, withProgress } from '../output/progress.js'

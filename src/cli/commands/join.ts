@@ -18,18 +18,24 @@ import { cleanLines } from '../../views/format/format.js'
 import { resumeCommand } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { checkNotJoined } from '../duplicate-join.js'
+import { keepHeapSmall } from '../launch/gc-tuning.js'
+import { runAndShow } from '../launch/peer-run.js'
+import { findResumedCorpus } from '../launch/resumed-corpus.js'
+import { announcedFolder } from '../launch/run-folder-note.js'
+import { loadSavedOptions, saveOptions, withSavedOptions } from '../launch/saved-options.js'
 import { peerNames } from '../local-peers.js'
-import { addNetworkOptions, addRole, type RoleOptions } from '../network-options.js'
-import { addBootstrap, addRunOptions, optionFor, type RunOptions, threadsFor } from '../run-options.js'
+import { addNetworkOptions, addRole, type RoleOptions } from '../options/network-options.js'
+import { checkCommandIsTyped } from '../options/own-command.js'
+import {
+  addBootstrap,
+  addRunOptions,
+  optionFor,
+  type RunOptions,
+  threadsFor,
+} from '../options/run-options.js'
+import { readTarget, readTargets } from '../options/targets.js'
 import { assignedStage } from '../stay/peer-process.js'
 import { addStayOptions, checkStayOptions, type StayOptions, stayFolder } from '../stay/stay-options.js'
-import { keepHeapSmall } from '../supervisor/gc-tuning.js'
-import { checkCommandIsTyped } from '../supervisor/own-command.js'
-import { runAndShow } from '../supervisor/peer-run.js'
-import { findResumedCorpus } from '../supervisor/resumed-corpus.js'
-import { announcedFolder } from '../supervisor/run-folder-note.js'
-import { loadSavedOptions, saveOptions, withSavedOptions } from '../supervisor/saved-options.js'
-import { readTarget, readTargets } from '../targets.js'
 import { relayFor } from './relay.js'
 
 interface JoinOptions extends RunOptions, RoleOptions, StayOptions {

@@ -18,12 +18,10 @@ import type { Checks } from '../../protocol/swarmfile/parse.js'
 import { parseSweep } from '../../protocol/swarmfile/parse-sweep.js'
 import { commandLine } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { assignmentsFrom, type FromOption, fromOption, warmStartIn } from '../from-option.js'
 import { addHostsOption, type HostsOption } from '../hosts/host-list.js'
 import type { Io } from '../io.js'
 import { realRuns, VirtualRuns } from '../lab-run.js'
-import { LabProgress } from '../output/lab-progress.js'
-import { warningOn, withProgress } from '../output/progress.js'
+import { assignmentsFrom, type FromOption, fromOption, warmStartIn } from '../options/from-option.js'
 import {
   addEngineOptions,
   addLayoutOptions,
@@ -31,7 +29,9 @@ import {
   deviceOf,
   type EngineOptions,
   wholeNumber,
-} from '../run-options.js'
+} from '../options/run-options.js'
+import { LabProgress } from '../output/lab-progress.js'
+import { warningOn, withProgress } from '../output/progress.js'
 import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
 
 interface LabOptions extends DataLayout, EngineOptions, FromOption, HostsOption {

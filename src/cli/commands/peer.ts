@@ -15,15 +15,21 @@ import { nearest } from '../../protocol/swarmfile/nearest.js'
 import type { PeerConfig, SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { type Invocation, resumeCommand } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { assignmentsFrom, fromOption } from '../from-option.js'
+import { inheritedTickets } from '../launch/inherited-tickets.js'
+import { runAndShow, runForParent } from '../launch/peer-run.js'
+import { resumedOptions, type StartOptions } from '../launch/resumed-options.js'
+import { announcedFolder } from '../launch/run-folder-note.js'
+import { copyBeside, saveOptions } from '../launch/saved-options.js'
+import { withStoredRun } from '../launch/stored-run.js'
+import { federatedSetting, privateAssignments, type UpOptions } from '../launch/up-options.js'
+import { assignmentsFrom, fromOption } from '../options/from-option.js'
 import {
   addNetworkOptions,
   addRole,
   type RoleOptions,
   SWARM_FILE_LISTEN_DEFAULT,
-} from '../network-options.js'
-import { emulationNote } from '../output/emulation-note.js'
-import { addRowOption } from '../row-option.js'
+} from '../options/network-options.js'
+import { addRowOption } from '../options/row-option.js'
 import {
   addBootstrap,
   addDeadlineOptions,
@@ -33,17 +39,11 @@ import {
   checkCluster,
   collect,
   threadsFor,
-} from '../run-options.js'
-import { inheritedTickets } from '../supervisor/inherited-tickets.js'
-import { runAndShow, runForParent } from '../supervisor/peer-run.js'
+} from '../options/run-options.js'
+import { readTargets } from '../options/targets.js'
+import { emulationNote } from '../output/emulation-note.js'
 import { ageMs } from '../supervisor/previous-events.js'
-import { resumedOptions, type StartOptions } from '../supervisor/resumed-options.js'
-import { announcedFolder } from '../supervisor/run-folder-note.js'
-import { copyBeside, saveOptions } from '../supervisor/saved-options.js'
 import { linkOfParent } from '../supervisor/shared-links.js'
-import { withStoredRun } from '../supervisor/stored-run.js'
-import { federatedSetting, privateAssignments, type UpOptions } from '../supervisor/up-options.js'
-import { readTargets } from '../targets.js'
 import { relayFor } from './relay.js'
 
 interface PeerCommandOptions extends UpOptions, RoleOptions {

@@ -15,10 +15,10 @@ import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { bytes, count, duration, percent, several } from '../../views/format/format.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { assignmentsFrom, type FromOption, fromOption, warmStartIn } from '../from-option.js'
+import { assignmentsFrom, type FromOption, fromOption, warmStartIn } from '../options/from-option.js'
+import { addRowOption } from '../options/row-option.js'
+import { addLayoutOptions, collect } from '../options/run-options.js'
 import { withProgress } from '../output/progress.js'
-import { addRowOption } from '../row-option.js'
-import { addLayoutOptions, collect } from '../run-options.js'
 
 interface PlanOptions extends FromOption, DataLayout {
   readonly corpus?: string

@@ -7,8 +7,8 @@ import { announceAddresses, certificateOf } from '../../peer/options/resolve.js'
 import type { ParsedOptions } from '../../peer/options/table.js'
 import { isByWebRtc, isLoopbackOnly } from '../../protocol/ports/paths.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { addListenOptions, addMaxRelay, DEFAULT_MEGABYTES } from '../network-options.js'
-import { collect, type RunOptions } from '../run-options.js'
+import { addListenOptions, addMaxRelay, DEFAULT_MEGABYTES } from '../options/network-options.js'
+import { collect, type RunOptions } from '../options/run-options.js'
 import { onInterrupt } from '../supervisor/interrupts.js'
 
 type ReachOptions = Pick<

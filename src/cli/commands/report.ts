@@ -33,7 +33,7 @@ export function addReport(program: Command, context: CommandContext, exit: (code
       const { writeReport } = await import('../../lab/report/report.js')
       const { readComparison, runsInside } = await import('../../lab/report/comparison.js')
       const { comparisonLines } = await import('../output/comparison-lines.js')
-      const { savedSwarm } = await import('../supervisor/saved-swarm.js')
+      const { savedSwarm } = await import('../launch/saved-swarm.js')
       const [first] = folders
       const comparison =
         folders.length > 1 || runsInside(first).length > 0 ? await readComparison(folders, savedSwarm) : null

@@ -6,11 +6,11 @@ import { laterRun } from '../../peer/store/run-folder.js'
 import { isTicket } from '../../protocol/wire/ticket.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { awaitStart, peersOfFolder } from '../local-peers.js'
+import { expandTicketFile, readTarget } from '../options/targets.js'
 import { type Overview, overviewOf, type ReportedStatus } from '../output/overview.js'
 import { withProgress } from '../output/progress.js'
 import { statusLines } from '../output/status-lines.js'
 import { endOfRun } from '../supervisor/previous-events.js'
-import { expandTicketFile, readTarget } from '../targets.js'
 
 interface StatusOptions {
   readonly json: boolean

@@ -9,8 +9,8 @@ import { clean, cleanLines, count, duration } from '../../views/format/format.js
 import type { Screen } from '../../views/terminal/screen.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import type { Io } from '../io.js'
+import { wholeNumber } from '../options/run-options.js'
 import { ProgressLine } from '../output/progress-line.js'
-import { wholeNumber } from '../run-options.js'
 import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
 
 interface StormOptions {

@@ -10,10 +10,10 @@ import { ipv6Hint } from '../../views/format/join-hints.js'
 import { ticketLimitsText } from '../../views/format/ticket-text.js'
 import { commandLine } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
+import { resumeArguments } from '../launch/resumed-options.js'
 import { awaitStart, founderIn, type LocalPeerFolder, peersOfFolder } from '../local-peers.js'
-import { wholeNumber } from '../run-options.js'
+import { wholeNumber } from '../options/run-options.js'
 import { linksOfFolder } from '../supervisor/live-page.js'
-import { resumeArguments } from '../supervisor/resumed-options.js'
 
 interface TicketOptions {
   /** Lifetime in ms; may be infinite. */

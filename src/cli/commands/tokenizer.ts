@@ -13,8 +13,8 @@ import { type DataLayout, layoutArguments } from '../../protocol/swarmfile/data-
 import { clean, count } from '../../views/format/format.js'
 import { commandLine } from '../command-line.js'
 import type { CommandContext } from '../context.js'
+import { addLayoutOptions, wholeNumber } from '../options/run-options.js'
 import { type OnProgress, warningOn, withProgress } from '../output/progress.js'
-import { addLayoutOptions, wholeNumber } from '../run-options.js'
 
 interface TrainOptions extends DataLayout {
   readonly vocabulary: number

@@ -10,7 +10,7 @@ import { runPaths } from '../../peer/store/run-paths.js'
 import { readSwarmFile } from '../../peer/swarm-source.js'
 import type { RunRecord } from '../../protocol/records.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { addEngineOptions, deviceOf, type EngineOptions } from '../run-options.js'
+import { addEngineOptions, deviceOf, type EngineOptions } from '../options/run-options.js'
 import { failedMessage, reportProgress, sendToParent, trialOrders } from '../supervisor/child-channel.js'
 
 /** Adds the command. It is hidden from help, as users call `skein lab`. */

@@ -30,33 +30,39 @@ import {
   resumeCommand,
 } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { fromOption } from '../from-option.js'
 import { addHostsOption } from '../hosts/host-list.js'
 import type { PlanOptions } from '../hosts/host-plan.js'
 import type { HostedRun } from '../hosts/hosted-run.js'
-import { addNetworkOptions, SWARM_FILE_LISTEN_DEFAULT } from '../network-options.js'
+import { splitBootstrap } from '../launch/inherited-tickets.js'
+import { deadlineOptions, peerArguments, peerEnvironment, peerFlags } from '../launch/peer-arguments.js'
+import { announcedFolder } from '../launch/run-folder-note.js'
+import { saveOptions } from '../launch/saved-options.js'
+import { withStoredRun } from '../launch/stored-run.js'
+import { type UpOptions, upOptions } from '../launch/up-options.js'
+import { fromOption } from '../options/from-option.js'
+import { addNetworkOptions, SWARM_FILE_LISTEN_DEFAULT } from '../options/network-options.js'
+import { addRowOption } from '../options/row-option.js'
+import {
+  addDeadlineOptions,
+  addRunOptions,
+  addTicket,
+  assignmentsOf,
+  checkCluster,
+} from '../options/run-options.js'
+import { readTarget } from '../options/targets.js'
 import { emulationNote } from '../output/emulation-note.js'
 import { setRequest } from '../peer-requests.js'
-import { addRowOption } from '../row-option.js'
-import { addDeadlineOptions, addRunOptions, addTicket, assignmentsOf, checkCluster } from '../run-options.js'
 import { adviceOn } from '../supervisor/advice.js'
 import { failedMessage, reportProgress, sendToParent } from '../supervisor/child-channel.js'
 import { startChild } from '../supervisor/child-process.js'
 import { Display } from '../supervisor/display.js'
 import { FaultyRun } from '../supervisor/faulty-run.js'
-import { splitBootstrap } from '../supervisor/inherited-tickets.js'
 import { ASKED_TO_STOP, INTERRUPTED, onInterrupt, STOPPING } from '../supervisor/interrupts.js'
 import { linkNote, openPage } from '../supervisor/live-page.js'
 import { afterRunCommands } from '../supervisor/next-commands.js'
-import { deadlineOptions, peerArguments, peerEnvironment, peerFlags } from '../supervisor/peer-arguments.js'
 import { withPreviousEvents } from '../supervisor/previous-events.js'
-import { announcedFolder } from '../supervisor/run-folder-note.js'
-import { saveOptions } from '../supervisor/saved-options.js'
 import { withSharedLinks } from '../supervisor/shared-links.js'
-import { withStoredRun } from '../supervisor/stored-run.js'
 import { Supervisor, type SwarmEnd } from '../supervisor/supervisor.js'
-import { type UpOptions, upOptions } from '../supervisor/up-options.js'
-import { readTarget } from '../targets.js'
 
 export function addUp(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   const command = program

@@ -13,9 +13,9 @@ import { baseModelIn } from '../../peer/checkpoints/origin.js'
 import { canGrow } from '../../peer/dataset/packed-text.js'
 import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
 import type { Io } from '../io.js'
-import { loadModelArgument } from '../model-argument.js'
+import { savedSwarm } from '../launch/saved-swarm.js'
+import { loadModelArgument } from '../options/model-argument.js'
 import { baseParameters, type SourceRun } from '../source-run.js'
-import { savedSwarm } from '../supervisor/saved-swarm.js'
 import type { TrainedModel } from '../trained-model.js'
 
 /** The context is at most this long, unless the model was trained with a longer one. */

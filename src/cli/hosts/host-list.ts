@@ -6,7 +6,7 @@ import type { Command } from 'commander'
 import { decodeText } from '../../base/node/text-encoding.js'
 import { UserError } from '../../base/user-error.js'
 import { name as nameSchema } from '../../protocol/swarmfile/values.js'
-import { collect } from '../run-options.js'
+import { collect } from '../options/run-options.js'
 
 export interface Host {
   /** A name, an alias of ssh's configuration, or an IP address. */

@@ -11,8 +11,8 @@ import { emulated } from '../../protocol/swarmfile/devices.js'
 import { isExternal, isLoop } from '../../protocol/swarmfile/external.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { PeerConfig, SwarmFile } from '../../protocol/swarmfile/schema.js'
-import type { RunOptions } from '../run-options.js'
-import { peerEnvironment, peerFlags } from '../supervisor/peer-arguments.js'
+import { peerEnvironment, peerFlags } from '../launch/peer-arguments.js'
+import type { RunOptions } from '../options/run-options.js'
 import type { PeerPlace } from './host-files.js'
 
 /** How a peer finds the others. */

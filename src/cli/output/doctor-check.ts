@@ -1,7 +1,7 @@
 // A check of `skein doctor`: its result, what was measured, and what to do about it.
 
 import type { Problem } from '../../peer/doctor/facts.js'
-import { withRealPaths } from '../manual.js'
+import { withRealPaths } from '../help/manual.js'
 
 /** Result of a check: `warn` if joining would work, but not as well as it could; `skip` if it does not apply. */
 export type Grade = 'pass' | 'warn' | 'fail' | 'skip'

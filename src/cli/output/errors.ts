@@ -4,7 +4,7 @@ import { CommanderError } from 'commander'
 import { exitCodes, UserError } from '../../base/user-error.js'
 import { storeErrorIn } from '../../peer/store/store-error.js'
 import { cleanLines } from '../../views/format/format.js'
-import { withRealPaths } from '../manual.js'
+import { withRealPaths } from '../help/manual.js'
 
 /** Exit code for a bug in the program. */
 const FAULT = 1

@@ -1,7 +1,7 @@
 // Combines what the peers report into the status of a run: who leads, who votes, and what losing each voter would mean.
 
 import type { PeerId } from '../../base/ids.js'
-import { type Gateway, gatewaysOf } from '../../protocol/core/leading/gateways.js'
+import { type Gateway, gatewaysOf } from '../../protocol/core/leading/membership/gateways.js'
 import { describeFaultTolerance, isMajority } from '../../protocol/core/ledger/configuration.js'
 import type { ClusterRow, Tuned } from '../../protocol/core/reports.js'
 import {

@@ -13,11 +13,11 @@ import { isWithinHours } from '../../peer/options/times.js'
 import { chooseRunFolder } from '../../peer/store/run-folder.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import { originOf } from '../../protocol/swarmfile/genesis.js'
+import { loadSavedOptions } from '../launch/saved-options.js'
 import { founderIn, peerNames } from '../local-peers.js'
-import type { RoleOptions } from '../network-options.js'
-import { asArgument, type RunOptions } from '../run-options.js'
-import { loadSavedOptions } from '../supervisor/saved-options.js'
-import type { Target } from '../targets.js'
+import type { RoleOptions } from '../options/network-options.js'
+import { asArgument, type RunOptions } from '../options/run-options.js'
+import type { Target } from '../options/targets.js'
 
 export interface StayOptions {
   readonly stay?: true

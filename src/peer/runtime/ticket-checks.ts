@@ -6,7 +6,7 @@
 import type { PeerId } from '../../base/ids.js'
 import { heartbeatMs } from '../../protocol/core/deadlines.js'
 import { ledgerWithUncommitted } from '../../protocol/core/following/member.js'
-import { confirmsTicket } from '../../protocol/core/leading/redeeming.js'
+import { confirmsTicket } from '../../protocol/core/leading/membership/redeeming.js'
 import {
   type Applicant,
   needsUse,

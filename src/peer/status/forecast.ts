@@ -1,7 +1,7 @@
 // A leader's forecast of when its run will end.
 
 import { mean, sum } from '../../base/statistics.js'
-import { speedOf } from '../../protocol/core/leading/round-times.js'
+import { speedOf } from '../../protocol/core/leading/scheduling/round-times.js'
 import { currentEpochPlan, currentStopRule, timeLimitOf } from '../../protocol/core/leading/stop.js'
 import { type LedgerState, presentMembers, presentWorkers } from '../../protocol/core/ledger/ledger.js'
 import type { EndForecast } from '../../protocol/core/reports.js'

@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { PeerId, RunId } from '../../base/ids.js'
 import { tunedOf } from '../../protocol/core/following/tuned.js'
-import { replicasOf } from '../../protocol/core/leading/admission.js'
-import { gatewaysOf, unreachableClusters } from '../../protocol/core/leading/gateways.js'
+import { replicasOf } from '../../protocol/core/leading/membership/admission.js'
+import { gatewaysOf, unreachableClusters } from '../../protocol/core/leading/membership/gateways.js'
 import {
   allVoters,
   describeFaultTolerance,

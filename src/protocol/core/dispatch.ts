@@ -12,9 +12,7 @@ import { isUnsettled, publish } from './following/offering.js'
 import { onBestNamed } from './following/saving-best.js'
 import { onStopRun } from './following/stopping-run.js'
 import { getBaseVersion, onVerdict } from './following/worker.js'
-import { onJoin } from './leading/admission.js'
 import { onGiveUp, onOffer } from './leading/arrivals.js'
-import { resplit } from './leading/assigning.js'
 import {
   afterValidation,
   concludeIfReady,
@@ -22,11 +20,13 @@ import {
   onDismissed,
   onFinalStats,
 } from './leading/conclusion.js'
-import { onReplicaConnections } from './leading/connectivity.js'
 import { advanceCommit, onLeave, onPulse } from './leading/leader.js'
-import { onBenchmarked } from './leading/remeasuring.js'
-import { onAppended } from './leading/replication.js'
-import { onRevokeRequest } from './leading/revoking.js'
+import { onJoin } from './leading/membership/admission.js'
+import { onRevokeRequest } from './leading/membership/revoking.js'
+import { onReplicaConnections } from './leading/raft/connectivity.js'
+import { onAppended } from './leading/raft/replication.js'
+import { resplit } from './leading/scheduling/assigning.js'
+import { onBenchmarked } from './leading/scheduling/remeasuring.js'
 import { onAskLimit } from './leading/stop.js'
 import type { LeaderMessage, MemberMessage, Message } from './messages.js'
 import { acceptTeamHead } from './sites/parts.js'

@@ -9,7 +9,7 @@
 import type { PeerId, Term } from '../../base/ids.js'
 import { electionTimeoutMs, fastElectionMs, fastElectionSpreadMs } from './deadlines.js'
 import { becomeLeader } from './leading/leader.js'
-import { nameOf } from './leading/proposals.js'
+import { nameOf } from './leading/raft/proposals.js'
 import { allVoters, isMajority, isVoter } from './ledger/configuration.js'
 import { isAtLeastAsUpToDate, lastPoint } from './ledger/log.js'
 import type { AskVote, LogPoint, Vote } from './messages.js'

@@ -55,8 +55,6 @@ import {
   startIfHeld,
 } from './following/worker.js'
 import { onContribution, onOffer, onPullEnded, orderArrived } from './leading/arrivals.js'
-import { assignIfDue, onGatherOver, onGraceOver, resplit } from './leading/assigning.js'
-import { onBroadcastMade } from './leading/broadcasting.js'
 import {
   afterSavingBest,
   afterValidation,
@@ -64,12 +62,14 @@ import {
   onFinishTimeout,
   onVersionBroken,
 } from './leading/conclusion.js'
-import { onHeartbeatTimer } from './leading/heartbeats.js'
 import { advanceCommit, announceVersion, replicateEntries } from './leading/leader.js'
-import { onTicketShown } from './leading/redeeming.js'
-import { onUploadTimed } from './leading/remeasuring.js'
-import { noteDurable } from './leading/replication.js'
-import { onRevokeRequested } from './leading/revoking.js'
+import { onTicketShown } from './leading/membership/redeeming.js'
+import { onRevokeRequested } from './leading/membership/revoking.js'
+import { onHeartbeatTimer } from './leading/raft/heartbeats.js'
+import { noteDurable } from './leading/raft/replication.js'
+import { assignIfDue, onGatherOver, onGraceOver, resplit } from './leading/scheduling/assigning.js'
+import { onBroadcastMade } from './leading/scheduling/broadcasting.js'
+import { onUploadTimed } from './leading/scheduling/remeasuring.js'
 import { stopIfDue } from './leading/stop.js'
 import { onProbed } from './leading/watching.js'
 import { revocationsIn } from './ledger/tickets.js'

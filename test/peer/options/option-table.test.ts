@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
 import { Command } from 'commander'
 import { argumentsFor } from '../../../src/cli/command-line.js'
-import { addOptions, addRunOptions, optionFor } from '../../../src/cli/run-options.js'
+import { addOptions, addRunOptions, optionFor } from '../../../src/cli/options/run-options.js'
 import { commonOptions, optionRows, tableOptions } from '../../../src/peer/options/table.js'
 import { instantOf } from '../../../src/peer/options/times.js'
 

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
-import { warmStartAssignments } from '../../../src/cli/supervisor/warm-start-options.js'
+import { warmStartAssignments } from '../../../src/cli/options/warm-start-options.js'
 import { readSwarmFile } from '../../../src/peer/swarm-source.js'
 import type { FeatureId } from '../../../src/protocol/swarmfile/features.js'
 import type { SwarmFile } from '../../../src/protocol/swarmfile/schema.js'

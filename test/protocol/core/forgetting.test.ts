@@ -1,7 +1,7 @@
 // The ledger of a run whose members keep changing.
 import assert from 'node:assert/strict'
 import { peerId } from '../../../src/base/ids.js'
-import { maxFormerMembers } from '../../../src/protocol/core/leading/forgetting.js'
+import { maxFormerMembers } from '../../../src/protocol/core/leading/membership/forgetting.js'
 import { memberList, memberOf, mostSteps, withMember } from '../../../src/protocol/core/ledger/ledger.js'
 import { Driven, founder, heldAfter, join, ledgerOf, setupOf } from './driven.js'
 

@@ -1,7 +1,7 @@
 // Which members of a cluster are reachable for others.
 import assert from 'node:assert/strict'
 import { peerId } from '../../../src/base/ids.js'
-import { gatewaysOf, unreachableClusters } from '../../../src/protocol/core/leading/gateways.js'
+import { gatewaysOf, unreachableClusters } from '../../../src/protocol/core/leading/membership/gateways.js'
 import type { PathKind } from '../../../src/protocol/ports/paths.js'
 import type { MemberReach, StatusMember } from '../../../src/protocol/ports/status.js'
 

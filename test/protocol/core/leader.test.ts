@@ -1,7 +1,7 @@
 // What a leader may do and when, and which replicas it makes voters.
 
 import assert from 'node:assert/strict'
-import { propose } from '../../../src/protocol/core/leading/proposals.js'
+import { propose } from '../../../src/protocol/core/leading/raft/proposals.js'
 import type { Heartbeat } from '../../../src/protocol/core/messages.js'
 import {
   acknowledge,

@@ -17,7 +17,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a pause ends when its member continues',
     seed: 900014,
-    file: 'leading/pauses.js',
+    file: 'leading/membership/pauses.js',
     code: 'paused === (member.paused ?? false)',
     instead: '!paused || member.paused',
   },
@@ -66,7 +66,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'entries of earlier terms are only committed together with one of the current term',
     seed: 42,
-    file: 'leading/replication.js',
+    file: 'leading/raft/replication.js',
     code: 'termAt(replica, reached) === lead.term ? reached : replica.ledger.index',
     instead: 'reached',
   },
@@ -87,7 +87,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a leader only counts its own entries once they are durable',
     seed: 2,
-    file: 'leading/replication.js',
+    file: 'leading/raft/replication.js',
     code: 'voter === self ? lead.durable',
     instead: 'voter === self ? lead.proposed.index',
   },
@@ -130,7 +130,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a voter has caught up before it votes',
     seed: 20,
-    file: 'leading/configuring.js',
+    file: 'leading/raft/configuring.js',
     code: 'proved: here && steady && hasCaughtUp(ctx, id)',
     instead: 'proved: true',
   },
@@ -221,7 +221,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a site keeps its dataset when it becomes a replica',
     seed: 56,
-    file: 'leading/promoting.js',
+    file: 'leading/membership/promoting.js',
     code: 'member.home?.text',
     instead: 'undefined',
   },
@@ -235,7 +235,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a slow site trains on at least run.data.leastTokens too',
     seed: 86,
-    file: 'leading/planning.js',
+    file: 'leading/scheduling/planning.js',
     code: 'text === undefined ? 0 : leastSteps(text, run)',
     instead: '0',
   },
@@ -327,14 +327,14 @@ export const mutants: readonly Mutant[] = [
   {
     rule: "a ticket's use is committed before it is confirmed",
     seed: 3,
-    file: 'leading/redeeming.js',
+    file: 'leading/membership/redeeming.js',
     code: '!needsUse(replica.ledger, applicant)',
     instead: '!needsUse(lead.proposed, applicant)',
   },
   {
     rule: "a ticket's last use goes to one machine",
     seed: 3,
-    file: 'leading/redeeming.js',
+    file: 'leading/membership/redeeming.js',
     code: 'ticketProblem(lead.proposed, applicant) === null && needsUse',
     instead: 'ticketProblem(ctx.state.replica.ledger, applicant) === null && needsUse',
   },

@@ -20,14 +20,14 @@ export const recoveryMutants: readonly LawMutant<typeof recoveryLaws>[] = [
   {
     rule: 'the leader finishes the revocation of a site',
     law: 'a site is revoked completely, even if the voter that asked for it is revoked first',
-    file: 'leading/heartbeats.js',
+    file: 'leading/raft/heartbeats.js',
     code: 'finishRevocations(ctx);',
     instead: '',
   },
   {
     rule: 'a part that missed its average does not hold up the other sites',
     law: 'the rounds of a site end with that of its head, even if a machine does not answer',
-    file: 'leading/heartbeats.js',
+    file: 'leading/raft/heartbeats.js',
     code: 'expireStrandedParts(ctx);',
     instead: '',
   },
@@ -48,7 +48,7 @@ export const recoveryMutants: readonly LawMutant<typeof recoveryLaws>[] = [
   {
     rule: 'the only voter hands over before it is revoked',
     law: 'a leader that is left as the only voter is still revoked',
-    file: 'leading/configuring.js',
+    file: 'leading/raft/configuring.js',
     code: 'null && isBeingRevoked',
     instead: 'null && false',
   },

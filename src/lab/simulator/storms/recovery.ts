@@ -1,7 +1,7 @@
 // Checks whether a peer has recovered from the faults of a storm, and says what is missing if it has not.
 
 import { keysOf } from '../../../base/records.js'
-import { maxRefusals } from '../../../protocol/core/leading/revoking.js'
+import { maxRefusals } from '../../../protocol/core/leading/membership/revoking.js'
 import { revocationOf, siteOf } from '../../../protocol/core/ledger/ledger.js'
 import type { SimulatedPeer } from '../peer.js'
 import type { SimulatedSwarm } from '../swarm.js'

@@ -1,7 +1,7 @@
 // A storm simulates a whole swarm under faults, all determined by one seed. Invariants are checked after
 // every event, and once the faults stop, the run must finish.
 
-import { maxRefusals } from '../../../protocol/core/leading/revoking.js'
+import { maxRefusals } from '../../../protocol/core/leading/membership/revoking.js'
 import { isMajority } from '../../../protocol/core/ledger/configuration.js'
 import { minRoundsBetweenTrials, trialShare } from '../../../protocol/core/sites/progress.js'
 import type { StopConfig } from '../../../protocol/swarmfile/stop-schema.js'

@@ -6,7 +6,7 @@
 
 import type { PeerId, Version } from '../../../base/ids.js'
 import type { Vector } from '../../../base/vectors.js'
-import { replicasOf } from '../../../protocol/core/leading/admission.js'
+import { replicasOf } from '../../../protocol/core/leading/membership/admission.js'
 import { isVoter } from '../../../protocol/core/ledger/configuration.js'
 import type { LedgerState } from '../../../protocol/core/ledger/ledger.js'
 import {

@@ -3,7 +3,7 @@
 import type { PeerId } from '../../../base/ids.js'
 import { silenceMs, unresponsiveMs } from '../deadlines.js'
 import { restartConclusion } from '../leading/conclusion.js'
-import { nameOf } from '../leading/proposals.js'
+import { nameOf } from '../leading/raft/proposals.js'
 import { isVoter } from '../ledger/configuration.js'
 import type { LeaderMessage } from '../messages.js'
 import type { PeerState } from '../state.js'

@@ -3,8 +3,8 @@
 // A leader transfers its leadership, a voter waits for its removal, and a plain worker fetches the newest model. The
 // `leaving` timer bounds each of these waits, and a second request to stop ends the peer at once.
 import { leavingMs, silenceMs } from '../deadlines.js'
-import { configureIfDue } from '../leading/configuring.js'
-import { successorOf, transferLeadership } from '../leading/leadership-transfer.js'
+import { configureIfDue } from '../leading/raft/configuring.js'
+import { successorOf, transferLeadership } from '../leading/raft/leadership-transfer.js'
 import { isIndispensable, isMajority, isVoter } from '../ledger/configuration.js'
 import { presentReplicas } from '../ledger/ledger.js'
 import type { ModelReady, VersionReady } from '../messages.js'

@@ -3,7 +3,7 @@
 
 import type { PeerId } from '../../../base/ids.js'
 import { unresponsiveMs } from '../deadlines.js'
-import { nameOf } from '../leading/proposals.js'
+import { nameOf } from '../leading/raft/proposals.js'
 import type { StopRun } from '../messages.js'
 import type { PeerState } from '../state.js'
 import { refuse, report, type StepContext, send } from '../step-context.js'

@@ -44,7 +44,7 @@ import {
   validateIfDue,
   versionToValidate,
 } from '../validation/measuring.js'
-import { propose } from './proposals.js'
+import { propose } from './raft/proposals.js'
 import { announceResult, warnOfRisingLoss } from './result.js'
 import { stopIfDue } from './stop.js'
 

@@ -29,19 +29,16 @@ import { change, changeLead, changeReplica, emit, type StepContext } from '../st
 import { advanceUpperRound } from '../upper/rounds.js'
 import { onRemoteValidation } from '../validation/collecting.js'
 import { reportLatestLoss } from '../validation/measuring.js'
-import { noteHeardFrom, resendAssignment, sendFinish, welcome } from './admission.js'
 import { orderArrived } from './arrivals.js'
-import { addIdleWorker, assignAhead, assignIfDue } from './assigning.js'
-import { noBroadcast } from './broadcasting.js'
 import { beginFinish, extendFinish, restartConclusion } from './conclusion.js'
-import { configureIfDue } from './configuring.js'
-import { warnOfBufferSizeMismatch } from './cycle-warning.js'
-import { evict } from './evicting.js'
-import { onHeartbeatTimer } from './heartbeats.js'
-import { transferIfReplaced } from './leadership-transfer.js'
-import { notePause } from './pauses.js'
-import { holdsLease, propose } from './proposals.js'
-import { publishEntries } from './publishing.js'
+import { noteHeardFrom, resendAssignment, sendFinish, welcome } from './membership/admission.js'
+import { evict } from './membership/evicting.js'
+import { notePause } from './membership/pauses.js'
+import { configureIfDue } from './raft/configuring.js'
+import { onHeartbeatTimer } from './raft/heartbeats.js'
+import { transferIfReplaced } from './raft/leadership-transfer.js'
+import { holdsLease, propose } from './raft/proposals.js'
+import { publishEntries } from './raft/publishing.js'
 import {
   changeProgress,
   committableIndex,
@@ -50,9 +47,12 @@ import {
   notePulse,
   resendLost,
   sendMissing,
-} from './replication.js'
+} from './raft/replication.js'
 import { announceResult, warnOfRisingLoss } from './result.js'
-import { assignmentTime } from './round-times.js'
+import { addIdleWorker, assignAhead, assignIfDue } from './scheduling/assigning.js'
+import { noBroadcast } from './scheduling/broadcasting.js'
+import { warnOfBufferSizeMismatch } from './scheduling/cycle-warning.js'
+import { assignmentTime } from './scheduling/round-times.js'
 import { applyRequestedStopRule, setTimeLimit, stopIfDue } from './stop.js'
 import { noWatch } from './watching.js'
 

@@ -14,9 +14,9 @@ import type { AskLimit } from '../messages.js'
 import { epochPlanOfSites, sitesProgress, tokensPerStepIn, unreachableSites } from '../sites/progress.js'
 import type { PeerState } from '../state.js'
 import { change, emit, refuse, type StepContext, sendToLeader, warn } from '../step-context.js'
-import { mayPropose, nameOf, propose } from './proposals.js'
+import { mayPropose, nameOf, propose } from './raft/proposals.js'
 import { overfitReason } from './result.js'
-import { isInOvertime } from './waiting.js'
+import { isInOvertime } from './scheduling/waiting.js'
 
 /** Ends the run if one of its limits is reached. */
 export function stopIfDue(ctx: StepContext): void {

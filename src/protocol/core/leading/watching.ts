@@ -35,8 +35,8 @@ import type { Arrival, PeerSetup } from '../state.js'
 import { changeWatch, emit, type StepContext, warn } from '../step-context.js'
 import type { JudgedPart } from '../teams/judging.js'
 import { validationSetOf } from '../validation/measuring.js'
-import { nameOf } from './proposals.js'
-import { isInOvertime } from './waiting.js'
+import { nameOf } from './raft/proposals.js'
+import { isInOvertime } from './scheduling/waiting.js'
 
 export const noWatch: WatchState = {
   recent: [],

@@ -2,7 +2,7 @@
 
 import { rateAt } from '../../inner/learning-rate.js'
 import { batchesIn } from '../../records.js'
-import { nameOf } from '../leading/proposals.js'
+import { nameOf } from '../leading/raft/proposals.js'
 import { findSite } from '../sites/progress.js'
 import { warnOfAbsence } from '../sites/table.js'
 import { refuse, report, type StepContext } from '../step-context.js'

@@ -19,7 +19,7 @@ import {
 } from '../../recipe/site-shares.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import { maxConsecutiveFailures } from '../deadlines.js'
-import { speedOf } from '../leading/round-times.js'
+import { speedOf } from '../leading/scheduling/round-times.js'
 import {
   keepsFailing,
   type LedgerState,

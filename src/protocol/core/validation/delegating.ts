@@ -6,7 +6,7 @@ import { memoized } from '../../../base/memoized.js'
 import { hasHeldOut } from '../../swarmfile/data-schema.js'
 import { isLoop } from '../../swarmfile/external.js'
 import { isPrivate } from '../../swarmfile/private.js'
-import { fullBatchSpeed } from '../leading/round-times.js'
+import { fullBatchSpeed } from '../leading/scheduling/round-times.js'
 import { type LedgerState, type Member, presentReplicas, trains } from '../ledger/ledger.js'
 import type { PeerSetup, PeerState } from '../state.js'
 

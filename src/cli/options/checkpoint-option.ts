@@ -1,0 +1,28 @@
+// `--checkpoint`, of the commands that use a trained model.
+
+import { InvalidArgumentError, Option } from 'commander'
+import type { CheckpointChoice } from '../../peer/checkpoints/chosen-checkpoint.js'
+import type { Io } from '../io.js'
+
+export interface CheckpointOption {
+  readonly checkpoint?: CheckpointChoice
+}
+
+export const checkpointOption = (): Option =>
+  new Option(
+    '--checkpoint <which>',
+    'best (by validation loss), last, or the number of a version; example: --checkpoint last (default: best for a fine-tune, else last)',
+  ).argParser(choiceOf)
+
+function choiceOf(text: string): CheckpointChoice {
+  if (text === 'best' || text === 'last') return text
+  if (/^\d+$/.test(text)) return Number(text)
+  throw new InvalidArgumentError('Expected best, last or the number of a version.')
+}
+
+/** Says which checkpoint is used, beside the command's own output. */
+export const checkpointNote =
+  ({ stderr }: Pick<Io, 'stderr'>) =>
+  (note: string): void => {
+    stderr.write(`${note}\n`)
+  }

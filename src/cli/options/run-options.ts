@@ -1,0 +1,170 @@
+// The options that `up`, `peer` and `join` share, each with an example.
+
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { computeThreads } from '../../base/node/compute-threads.js'
+import { keysOf } from '../../base/records.js'
+import { UserError } from '../../base/user-error.js'
+import { devicesOf } from '../../peer/options/resolve.js'
+import {
+  commonOptions,
+  type OptionName,
+  type OptionRow,
+  optionTable,
+  type ParsedOptions,
+  whole,
+} from '../../peer/options/table.js'
+import { type DataLayout, layoutAssignments, layoutKeys } from '../../protocol/swarmfile/data-layout.js'
+import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
+import { addWebOptions, type WebOptions } from '../supervisor/live-page.js'
+
+export type EngineOptions = Pick<ParsedOptions, 'engine' | 'device'>
+
+export interface RunOptions extends ParsedOptions, Omit<WebOptions, 'link'> {
+  readonly out?: string
+  readonly seed?: number
+  readonly set: readonly string[]
+  readonly json: boolean
+  readonly follow?: boolean
+  readonly verbose: boolean
+  readonly ticket?: string
+  /** What follows `--`. */
+  readonly command?: readonly string[]
+}
+
+/** Adds the options of a command that runs peers. */
+export function addRunOptions(command: Command): Command {
+  addWebOptions(addEngineOptions(command))
+  command.usage(`${command.usage()} [-- program]`)
+  return addOptions(command, keysOf(commonOptions))
+    .option(
+      '--out <dir>',
+      'run folder for checkpoints and events.jsonl; example: --out runs/first (default: runs/NAME, then runs/NAME-2, ...)',
+    )
+    .option(
+      '--seed <n>',
+      'seed for initial parameters, data order and random choices, short for --set run.seed=N; example: --seed 7',
+      wholeNumber(0),
+    )
+    .option(
+      '--set <key=value>',
+      'sets any key of the swarm file, with list items numbered from 0; may be repeated; example: --set run.localSteps=50 --set peers.1.slowdown=2',
+      collect,
+      [],
+    )
+    .addOption(optionFor('psk'))
+    .addOption(optionFor('resume'))
+    .option('--follow', 'also prints the output of your own program; example: --follow -- python train.py')
+    .option('--json', 'prints only events, one JSON object per line; example: --json > events.jsonl', false)
+}
+
+export const addOptions = (command: Command, names: readonly OptionName[]): Command =>
+  names.reduce((all, name) => all.addOption(optionFor(name)), command)
+
+/** Adds the options that say how the files of a dataset are read. */
+export const addLayoutOptions = (command: Command): Command => addOptions(command, layoutKeys)
+
+/** @param changes what differs for this command */
+export function optionFor(name: OptionName, changes: Partial<OptionRow> = {}): Option {
+  const { argument, help, parse, unset }: OptionRow = { ...optionTable[name], ...changes }
+  const flag = `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
+  if (argument === undefined) return new Option(flag, help).default(unset)
+  const option = new Option(`${flag} <${argument}>`, help).default(unset)
+  const one = asArgument(parse)
+  if (!Array.isArray(unset)) return option.argParser(one)
+  return option.argParser((text, before: readonly unknown[]) => [...before, one(text)])
+}
+
+/** Lets commander name the option whose value is refused. */
+export const asArgument =
+  <Value>(parse: (text: string) => Value) =>
+  (text: string): Value => {
+    try {
+      return parse(text)
+    } catch (error) {
+      throw error instanceof RangeError ? new InvalidArgumentError(error.message) : error
+    }
+  }
+
+/** Adds `--engine` and `--device`. */
+export function addEngineOptions(command: Command, usual = optionTable.engine.unset): Command {
+  return command.addOption(optionFor('engine', { unset: usual })).addOption(optionFor('device'))
+}
+
+/** `--threads` for a command that runs one model. */
+export const threadsOption = (): Option =>
+  optionFor('threads', {
+    help: 'compute threads; example: --threads 2 (default: the physical performance cores)',
+  })
+
+/** Index of the requested GPU, or null. @throws UserError if the engine cannot select one */
+export function deviceOf(options: EngineOptions): number | null {
+  const { device, devices } = devicesOf(options)
+  if (devices === undefined) return device
+  throw new UserError(
+    'usage',
+    `--device ${options.device}: this command uses one GPU`,
+    'choose one, as in --device 0',
+  )
+}
+
+/** Adds the options that say when the run ends. */
+export const addDeadlineOptions = (command: Command): Command =>
+  addOptions(command, ['for', 'until', 'stopAfter'])
+
+/** Adds `--bootstrap`. */
+export function addBootstrap(command: Command): Command {
+  return command.option(
+    '--bootstrap <address>',
+    'multiaddr of a peer to connect to, or a ticket; may be repeated; example: --bootstrap /ip4/192.168.0.7/tcp/4001',
+    collect,
+    [],
+  )
+}
+
+/** Adds `--ticket`. */
+export function addTicket(command: Command): Command {
+  return command.option(
+    '--ticket <ticket>',
+    'ticket of the run to join, as printed by its peers or by `skein ticket`; example: --ticket skein1...',
+  )
+}
+
+/** Collects a repeatable option. */
+export const collect = (text: string, before: readonly string[]): string[] => [...before, text]
+
+/** Parses a whole number of at least `least`, and at most `most` if given. */
+export const wholeNumber = (least: number, most?: number) => asArgument(whole(least, most))
+
+/**
+ * Expands `--seed`, the columns and a command to assignments. Explicit `--set` options come later and take precedence.
+ */
+export function assignmentsOf({
+  seed,
+  command,
+  set,
+  ...layout
+}: DataLayout & Pick<RunOptions, 'seed' | 'command' | 'set'>): readonly string[] {
+  const ofLoop = command === undefined ? [] : ['run.model={"kind":"loop"}', 'run.apart=null']
+  return [
+    ...ofLoop,
+    ...(seed === undefined ? [] : [`run.seed=${seed}`]),
+    ...layoutAssignments(layout),
+    ...set,
+  ]
+}
+
+/** Number of compute threads for each peer if several share this machine. */
+export function threadsFor(asked: number | undefined, localPeers: number): number {
+  return asked ?? Math.max(1, Math.floor(computeThreads() / Math.max(1, localPeers)))
+}
+
+/** A hierarchical run has only the clusters of its file. */
+export function checkCluster(cluster: string | undefined, swarm: SwarmFile): void {
+  const known = swarm.clusters.map(({ name }) => name)
+  if (cluster === undefined || swarm.run.hierarchy === undefined || known.includes(cluster)) return
+  throw new UserError(
+    'usage',
+    `--cluster ${cluster}: the file has no such cluster, and a hierarchical run cannot add one`,
+    `choose one of ${known.join(', ')}, or add it to the file's clusters`,
+  )
+}

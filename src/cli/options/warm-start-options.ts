@@ -1,0 +1,146 @@
+// `--from`: starts a run from a trained model, with its sizes and its tokenizer.
+
+import { UserError } from '../../base/user-error.js'
+import { openTokenizer } from '../../data/open-tokenizer.js'
+import { sameTokens } from '../../data/same-tokens.js'
+import { modelDifference } from '../../peer/checkpoints/warm-start-checks.js'
+import { canGrow } from '../../peer/dataset/packed-text.js'
+import { checkCanFit } from '../../peer/least-memory.js'
+import { decoderOf, isPretrained, sizesIn, whyTransformersIn } from '../../peer/pretrained/pretrained.js'
+import { readSwarmText } from '../../peer/swarm-source.js'
+import { adapterSchema } from '../../protocol/swarmfile/adapter-schema.js'
+import { SwarmDocument } from '../../protocol/swarmfile/document.js'
+import { modelSchema } from '../../protocol/swarmfile/model-schema.js'
+import { requireTransformers } from '../../training/external/launches.js'
+import { predictionsOf } from '../../training/model/config.js'
+import { commandLine } from '../command-line.js'
+import { type DescribedModel, describeModel, ofTransformers, tokenizerSetting } from '../trained-model.js'
+import { unsetDefaultModelKeys } from './usual-model.js'
+
+/** What the user asked for: a swarm file and the values of `--set`. */
+interface SwarmArguments {
+  readonly file: string
+  readonly set: readonly string[]
+}
+
+/**
+ * The assignments that `--from` is short for, in the format of `--set`.
+ *
+ * @throws UserError if there is no model, or if the file or `--set` ask for a different one
+ */
+export async function warmStartAssignments(
+  from: string,
+  asked: SwarmArguments,
+  say?: (note: string) => void,
+): Promise<readonly string[]> {
+  const trained = await (wantsTransformers(asked) && isPretrained(from)
+    ? ofTransformers(from)
+    : describeModel(from, say))
+  if (trained.model.kind === 'transformers' && !isPretrained(from))
+    throw new UserError(
+      'usage',
+      `--from ${from}: a run of transformers continues only from a whole model`,
+      `write it with ${commandLine(['export', from])}, and give that folder`,
+    )
+  const { model, tokenizer, template } = trained
+  const { context, hasTemplate, hasTokens, adapter } = await checkAsked(trained, from, asked)
+  return [
+    `run.warmStart=${JSON.stringify(from)}`,
+    `run.model=${JSON.stringify({ ...model, context: context ?? inheritedContext(trained) })}`,
+    `run.data.tokenizer=${JSON.stringify(tokenizerSetting(trained))}`,
+    ...(template === null || hasTemplate ? [] : [`run.data.template=${JSON.stringify(template)}`]),
+    ...(tokenizer.special === undefined || hasTokens
+      ? []
+      : [`run.data.specialTokens=${JSON.stringify(tokenizer.special)}`]),
+    // Adapters are trained further as they are.
+    ...(adapter && trained.adapter
+      ? [`run.adapter=${JSON.stringify({ ...trained.adapter, ...adapter })}`]
+      : []),
+  ]
+}
+
+/** @param config the text of the model's config.json @throws UserError if skein cannot train it here as asked */
+export function checkBeforeDownload(
+  from: string,
+  config: string,
+  { file, set }: SwarmArguments,
+  maxMemory: number | null,
+): void {
+  const why = whyTransformersIn(config, from)
+  if (why !== null || wantsTransformers({ file, set }))
+    return requireTransformers(`${from} is to be trained by transformers${why === null ? '' : `, as ${why}`}`)
+  const { choice, vocabulary } = sizesIn(config, from)
+  const { run } = new SwarmDocument(readSwarmText(file), file, set).value as Written
+  const adapter = adapterSchema.optional().safeParse(run?.adapter ?? undefined)
+  // Invalid values are reported later, when the whole file is checked.
+  if (adapter.success) checkCanFit(decoderOf(choice, vocabulary), adapter.data, maxMemory)
+}
+
+const wantsTransformers = ({ file, set }: SwarmArguments): boolean =>
+  (new SwarmDocument(readSwarmText(file), file, set).value as Written).run?.model?.kind === 'transformers'
+
+/**
+ * The context length that the new run keeps; undefined if it follows the new dataset. It does so if the model has its
+ * preset's length, or a longer one that was needed for the conversations of an earlier run.
+ */
+function inheritedContext({ model: { context, ...model }, origin }: DescribedModel): number | undefined {
+  if (context === undefined || !canGrow(model)) return context
+  const usual = predictionsOf(model)
+  return context === usual || (context > usual && origin?.data?.packing !== undefined) ? undefined : context
+}
+
+/** Checks that the request matches the model. @returns the settings that the user may choose freely */
+async function checkAsked(
+  trained: DescribedModel,
+  from: string,
+  { file, set }: SwarmArguments,
+): Promise<{
+  readonly context: number | undefined
+  readonly hasTemplate: boolean
+  readonly hasTokens: boolean
+  readonly adapter: object | null
+}> {
+  const text = readSwarmText(file)
+  const { written } = new SwarmDocument(text, file, [])
+  const { run } = new SwarmDocument(text, file, [...unsetDefaultModelKeys(written), ...set]).value as Written
+  const difference = sizesDifference(trained, run?.model ?? {})
+  if (difference !== '') throw otherThanAsked(from, file, `the models differ: ${difference}`, 'run.model')
+  const tokenizer = run?.data?.tokenizer
+  if (typeof tokenizer === 'string' && !sameTokens(await openTokenizer(tokenizer), trained.tokenizer))
+    throw otherThanAsked(from, file, `its tokenizer is not ${tokenizer}`, 'run.data.tokenizer')
+  return {
+    context: modelSchema.safeParse(run?.model ?? {}).data?.context,
+    hasTemplate: typeof run?.data?.template === 'string',
+    hasTokens: run?.data?.specialTokens != null,
+    adapter: run?.adapter ?? null,
+  }
+}
+
+/** The relevant keys of a swarm file, not validated. */
+interface Written {
+  readonly run?: {
+    readonly model?: { readonly kind?: unknown; readonly preset?: unknown } | null
+    readonly adapter?: object | null
+    readonly data?: Partial<Record<'tokenizer' | 'template' | 'specialTokens', unknown>> | null
+  } | null
+}
+
+const otherThanAsked = (from: string, file: string, what: string, key: string): UserError =>
+  new UserError(
+    'config',
+    `--from ${from} does not match ${file} and --set: ${what}`,
+    `use the settings of that model with --set ${key}=null, or start a new model without --from`,
+  )
+
+/** Describes the difference; '' if everything requested matches the model. A preset requests all of its sizes. */
+function sizesDifference(trained: DescribedModel, written: object): string {
+  const { data: choice } = modelSchema.safeParse(written)
+  // Invalid values are reported later, when the whole file is checked.
+  if (choice === undefined) return ''
+  const { model, data } = trained
+  if ('kind' in written && choice.kind !== model.kind)
+    return `kind is ${choice.kind} here and ${model.kind} there`
+  if (model.kind === 'transformers') return ''
+  const asked = 'preset' in written ? { ...choice, kind: model.kind } : { ...model, ...written }
+  return modelDifference({ model: { ...asked, module: asked.module ?? model.module }, data }, trained)
+}

@@ -1,0 +1,25 @@
+// The leader records who is paused, and gives their rounds to others.
+
+import type { PeerId } from '../../../../base/ids.js'
+import { openAssignmentsOf } from '../../ledger/ledger.js'
+import type { StepContext } from '../../step-context.js'
+import { mayPropose, propose } from '../raft/proposals.js'
+import { addIdleWorker, assignIfDue } from '../scheduling/assigning.js'
+import { removeIdleWorker } from '../scheduling/idle-workers.js'
+
+/**
+ * Proposes a `pause` entry if a member's reported state differs from the ledger. Every pulse carries that state, so
+ * neither a lost message nor a new leader needs special care.
+ */
+export function notePause(ctx: StepContext, peer: PeerId, paused: boolean): void {
+  const { lead } = ctx.state
+  const member = lead?.proposed.members.get(peer)
+  if (lead === null || !member?.present || paused === (member.paused ?? false) || !mayPropose(ctx)) return
+  for (const { id, merge } of openAssignmentsOf(lead.proposed, peer))
+    if (merge === undefined)
+      propose(ctx, { kind: 'expire', assignment: id, worker: peer, reason: 'paused by its user' })
+  propose(ctx, { kind: 'pause', peer, paused })
+  if (!paused) return addIdleWorker(ctx, peer)
+  removeIdleWorker(ctx, peer)
+  assignIfDue(ctx)
+}

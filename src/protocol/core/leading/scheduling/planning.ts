@@ -1,0 +1,200 @@
+// Plans a round: its steps and its data, and in a run with a recipe also its learning rates and its duration.
+
+import type { PeerId } from '../../../../base/ids.js'
+import { recipeChooses } from '../../../recipe/choices.js'
+import { betasFor } from '../../../recipe/global-batch.js'
+import { hasWindows, pacingOf } from '../../../recipe/pacing.js'
+import { leastSteps, parallelStepFactor } from '../../../recipe/site-shares.js'
+import { isLoop } from '../../../swarmfile/external.js'
+import type { RunConfig } from '../../../swarmfile/run-schema.js'
+import type { LeaderState } from '../../leader-state.js'
+import type { Assignment } from '../../ledger/entries.js'
+import {
+  type Member,
+  memberOf,
+  nextInterval,
+  nextIntervals,
+  openAssignmentsOf,
+  presentWorkers,
+  shardsFor,
+} from '../../ledger/ledger.js'
+import { stepsOfSites } from '../../sites/progress.js'
+import { changeRounds, type StepContext } from '../../step-context.js'
+import { askForLoss } from '../../validation/collecting.js'
+import { timeLimitOf } from '../stop.js'
+import { hasOpenRoundInWindow, planTimedRound, runningCadence, waitMs } from './cadence.js'
+import { fastestOf, graceWindowMs, type Pace, paceOf, stepsFor } from './round-times.js'
+import {
+  commitsSlowly,
+  progressFor,
+  ratesFor,
+  roundDurationMs,
+  type ScheduleState,
+  scheduleState,
+  stepsForNextRound,
+} from './tuning.js'
+
+/** The settings that are shared by all rounds that start together. */
+export interface RoundConditions extends Pace {
+  /** The number of the grace window that the rounds belong to. */
+  readonly window: number
+  /** The steps of the fastest worker in a full round, H in the paper. */
+  readonly localSteps: number
+  /** The steps of each machine, if site quotas decide them. A machine without steps skips this round. */
+  readonly stepsByMachine?: ReadonlyMap<PeerId, number>
+  /** The members of the team, with the team head first, if the rounds belong to one. */
+  readonly team?: readonly PeerId[]
+  /** The run's position in its learning rate schedule; null without a recipe. */
+  readonly schedule: ScheduleState | null
+}
+
+/** The run with the recipe's choices in place of the defaults. */
+function tunedConfig(run: RunConfig, { proposed: { tuned } }: LeaderState): RunConfig {
+  if (tuned === undefined) return run
+  return { ...run, localSteps: tuned.tuning.localSteps, align: recipeChooses(run, 'align') || run.align }
+}
+
+/** The length of a grace window that opens now. It is infinite if the window waits for all workers. */
+export const windowMs = (lead: LeaderState, run: RunConfig, at: number): number =>
+  pacingOf(run) === 'quotas'
+    ? Number.POSITIVE_INFINITY
+    : lead.rounds.cadence === null
+      ? graceWindowMs(lead, tunedConfig(run, lead))
+      : waitMs(lead.rounds.cadence, at, run.inner.overlap)
+
+/** Whether rounds of the current window are still open; null if the run's pacing does not tie rounds to windows. */
+export const isWindowAwaited = (lead: LeaderState, run: RunConfig, at: number): boolean | null =>
+  hasWindows(pacingOf(run)) ? hasOpenRoundInWindow(lead, at) : null
+
+/**
+ * Returns the conditions for the rounds that these workers start now. If the rounds are timed and start a new window,
+ * it also sets that window's deadline.
+ */
+export function beginRounds(
+  ctx: StepContext,
+  lead: LeaderState,
+  workers: readonly PeerId[],
+): RoundConditions {
+  const { run } = ctx.state.setup
+  const { proposed } = lead
+  const fastest = fastestOf(proposed)
+  const schedule = scheduleState(ctx, lead)
+  const running = runningCadence(lead, ctx.at)
+  if (running !== null)
+    return { fastest, ends: null, schedule, window: proposed.window, localSteps: running.steps }
+  const localSteps =
+    proposed.tuned === undefined ? run.localSteps : stepsForNextRound(ctx, lead, proposed.tuned.tuning)
+  if (pacingOf(run) === 'quotas') {
+    const stepsByMachine = stepsOfSites(proposed, ctx.state.setup, localSteps, workers)
+    return { fastest, ends: null, schedule, window: proposed.window + 1, localSteps, stepsByMachine }
+  }
+  if (pacingOf(run) === 'timed' && fastest !== null) {
+    const everyMs = roundDurationMs(lead, run, (1000 * localSteps) / fastest)
+    changeRounds(ctx, { cadence: { dueAt: ctx.at + everyMs, everyMs, steps: localSteps, speed: fastest } })
+  }
+  const pace = paceOf(lead, { ...tunedConfig(run, lead), localSteps }, workers, ctx.at)
+  return { ...pace, schedule, window: proposed.window + 1, localSteps }
+}
+
+/** The conditions for rounds that are assigned in advance. */
+export const conditionsAhead = (ctx: StepContext, lead: LeaderState): RoundConditions => ({
+  ...{
+    fastest: fastestOf(lead.proposed),
+    ends: null,
+    schedule: scheduleState(ctx, lead),
+    window: lead.proposed.window,
+  },
+  localSteps: tunedConfig(ctx.state.setup.run, lead).localSteps,
+})
+
+/** The steps of a worker's next round, unless that is timed. */
+export function fixedStepsFor(
+  lead: LeaderState,
+  run: RunConfig,
+  worker: PeerId,
+  conditions: RoundConditions,
+): number {
+  const { stepsByMachine, localSteps } = conditions
+  const text = memberOf(lead.proposed, worker).home?.text
+  return (
+    stepsByMachine?.get(worker) ??
+    Math.max(
+      text === undefined ? 0 : leastSteps(text, run),
+      stepsFor(lead, { ...tunedConfig(run, lead), localSteps }, worker, conditions),
+    )
+  )
+}
+
+/** A timed round reserves data for this many times its expected steps, in case the worker is faster than expected. */
+const dataReserveFactor = 1.5
+
+/**
+ * Chooses the steps and data of a worker's next round, and with a recipe the rest of its plan. The result must be
+ * assigned, because a request for a site's validation is recorded here.
+ */
+export function planRound(
+  ctx: StepContext,
+  lead: LeaderState,
+  worker: PeerId,
+  shardIndex: number,
+  conditions: RoundConditions,
+): Pick<Assignment, 'position' | 'steps' | 'plan'> {
+  const { run } = ctx.state.setup
+  const { proposed } = lead
+  const { cadence } = lead.rounds
+  const { localSteps, window, schedule } = conditions
+  const member = memberOf(proposed, worker)
+  const text = member.home?.text
+  const shard = shardsFor(proposed, worker)[shardIndex]
+  const fixedSteps = fixedStepsFor(lead, run, worker, conditions)
+  if (schedule === null) return nextInterval(shard, fixedSteps)
+  // A single worker takes a fixed number of steps, so that a seed gives the same model regardless of timing.
+  const isAlone = presentWorkers(proposed).length === 1 && timeLimitOf(ctx) === null
+  const timed =
+    cadence === null || isAlone
+      ? null
+      : planTimedRound(cadence, lead, worker, ctx.at, member.ahead !== undefined, conditions.team?.[0])
+  const limit = recipeChooses(run, 'localSteps') ? Number.POSITIVE_INFINITY : localSteps
+  const expected = timed?.steps ?? (pacingOf(run) === 'timed' ? localSteps : fixedSteps)
+  const maxSteps = timed === null ? expected : Math.min(limit, Math.ceil(dataReserveFactor * expected))
+  const steps = Math.min(expected, maxSteps)
+  const ahead =
+    run.inner.overlap && cadence !== null && commitsSlowly(proposed, ctx.state.setup) ? maxSteps - 1 : 0
+  const overlapIntervals = (one: Member) => (one.ahead?.shard === shardIndex ? one.ahead.intervals : [])
+  const others = run.inner.overlap
+    ? presentWorkers(proposed)
+        .filter((one) => one !== member)
+        .flatMap(overlapIntervals)
+    : []
+  const batchShare = member.batch?.share ?? 1
+  const intervals = nextIntervals(shard, maxSteps + ahead, batchShare, {
+    own: overlapIntervals(member),
+    others,
+  })
+  const { split } = schedule.tuning
+  const openRounds = openAssignmentsOf(proposed, worker).length
+  const { team, stepsByMachine } = conditions
+  const stride =
+    team && stepsByMachine ? parallelStepFactor(team.map((id) => stepsByMachine.get(id) ?? 0)) : 1
+  const span = timed?.span ?? localSteps
+  return {
+    position: intervals[0].position,
+    steps,
+    plan: {
+      intervals,
+      rates: ratesFor(ctx.state.setup, proposed, schedule, span, openRounds, text, stride),
+      ...(isLoop(run) && progressFor(schedule, span, openRounds)),
+      share: steps / localSteps,
+      ...(batchShare < 1 && { batch: member.batch }),
+      ...(split && { adamw: { ...betasFor(run, batchShare), weightDecay: split.weightDecay } }),
+      ...(stride > 1 &&
+        recipeChooses(run, 'inner.beta1') && {
+          adamw: { beta1: run.inner.beta1 ** stride, beta2: run.inner.beta2 },
+        }),
+      ...(ahead > 0 && { ahead }),
+      ...(timed !== null && { forMs: timed.forMs }),
+      ...(hasWindows(pacingOf(run)) && (timed?.isDue ?? true) && { window }),
+      ...(askForLoss(ctx, worker, proposed.version) && { validates: true }),
+    },
+  }
+}
