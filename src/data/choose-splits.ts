@@ -56,7 +56,7 @@ export function chooseSplits<File>(
 }
 
 const isTestData = ({ part }: SplitName): boolean => part === 'validation' || part === 'test'
-/** `train_prefs` and `train_gen` repeat the examples of `train_sft` for other methods. */
+/** Whether a split is for SFT. `train_prefs` and `train_gen` repeat the examples of `train_sft` for other methods. */
 const isSupervised = ({ variant }: SplitName): boolean => variant === '* sft'
 const filesOf = <File>(some: Members<File>): readonly File[] => [...new Set(some.map(({ file }) => file))]
 const namesOf = (some: readonly SplitName[]): readonly string[] => [...new Set(some.map(({ name }) => name))]
@@ -64,7 +64,7 @@ const namesOf = (some: readonly SplitName[]): readonly string[] => [...new Set(s
 export const listed = (names: readonly string[]): string =>
   names.length <= 12 ? names.join(', ') : `${names.slice(0, 12).join(', ')} and ${names.length - 12} more`
 
-/** Compares files, because a card may list one under several splits. */
+/** Removes `some` from `all`. It compares their files, because a card may list one file under several splits. */
 function without<File>(all: Members<File>, some: Members<File>): Members<File> {
   const files = new Set(filesOf(some))
   return all.filter(({ file }) => !files.has(file))
@@ -80,7 +80,7 @@ const firstOf = <File>(
 export const requestedNames = (value: string): readonly string[] =>
   [value, ...value.split(',')].map((name) => name.trim().toLowerCase())
 
-/** `test` also stands for `test_matched` and the like, if no split has exactly that name. */
+/** The files of the splits that an option names. Without an exact match, `test` also selects `test_matched`. */
 function named<File>(
   dataset: string,
   all: Members<File>,
@@ -121,7 +121,7 @@ function usualTraining<File>(all: Members<File>, place: string): Members<File> {
   return firstOf(marked, isPlain, isSupervised, () => true)
 }
 
-/** If there is a choice of training splits, `test_sft` goes with `train_sft`. */
+/** Chooses the default validation split. If there are several training splits, `test_sft` goes with `train_sft`. */
 function usualValidation<File>(rest: Members<File>, train: Members<File>): Members<File> {
   const splits = firstOf(rest, ({ part }) => part === 'validation', isTestData)
   if (!rest.some(({ part }) => part === 'train')) return splits

@@ -15,9 +15,9 @@ import { asLeftOut, localSplits } from './local-splits.js'
 import { dividedByName, isDescription } from './parts.js'
 
 export interface CorpusFiles {
-  /** In the same order on every machine, like the other lists. */
+  /** The training files. Like the other lists, they have the same order on every machine. */
   readonly train: readonly DataFile[]
-  /** Empty if no file name marks a validation or test set. */
+  /** The validation files; empty if no file name marks a validation or test set. */
   readonly heldOut: readonly DataFile[]
   readonly leftOut: readonly LeftOut[]
 }
@@ -27,7 +27,7 @@ interface Wanted extends Known {
   readonly column: string
   /** Whether chats are read for one person, who need not be in all of them. */
   readonly hasSpeaker: boolean
-  /** Null to divide the files as reader versions before 5 do. */
+  /** The requested splits; null to divide the files as reader versions before 5 do. */
   readonly splits: SplitRequest | null
 }
 
@@ -82,7 +82,7 @@ function literalPartOf(pattern: string): string {
   return folder
 }
 
-/** An existing file is never a pattern, even if its name looks like one. */
+/** Whether the corpus is a glob pattern. An existing path never is, even if it looks like one. */
 export const isPattern = (corpus: string): boolean =>
   !existsSync(corpus) && isDynamicPattern(patternOf(corpus))
 
@@ -194,8 +194,8 @@ interface Walked {
 }
 
 /**
- * Sorts each folder by code units, so that the order is the same everywhere. Follows links, but not in
- * circles.
+ * Lists a folder's files recursively, without hidden ones. Names are sorted by code units, so that the order is the
+ * same everywhere. Links are followed unless they form a cycle.
  */
 export async function filesBelow(folder: string, above: readonly string[] = []): Promise<Walked> {
   const real = await realpath(folder)

@@ -98,7 +98,7 @@ export async function corpusSource(
   return withoutUnlabelled(source, { column: layout.column ?? usualColumn, template: layout.template })
 }
 
-/** Null for training in a run that began before splits had names, unless a site that joins it names its own. */
+/** The splits to read. Null for training in a run that predates named splits, unless a site names its own. */
 export const splitRequest = (request: SplitRequest, rules: ReaderVersion): SplitRequest | null =>
   readerOf(rules).knowsSplits ||
   request.isForEvaluation ||
@@ -106,7 +106,7 @@ export const splitRequest = (request: SplitRequest, rules: ReaderVersion): Split
     ? request
     : null
 
-/** Contests and benchmarks publish their test sets without the answers, so those cannot serve for validation. */
+/** Drops validation files without a usable example. Benchmarks often publish test sets without the answers. */
 async function withoutUnlabelled(source: CorpusSource, reading: Reading): Promise<CorpusSource> {
   const heldOut: DataFile[] = []
   const leftOut = [...source.leftOut]

@@ -20,11 +20,11 @@ export interface ReadAs {
   readonly form: string
   /** The column or field with the text, for tables and records. */
   readonly column?: string
-  /** Set if it is not UTF-8. */
+  /** The file's encoding, if it is not UTF-8. */
   readonly encoding?: string
 }
 
-/** Reasons quote the data, so there could be one for every row. */
+/** Limits the distinct reasons for dropping rows. They quote the data, so there could be one for every row. */
 const maxReasons = 12
 const maxUnused = 100
 
@@ -93,7 +93,7 @@ export class CorpusStats {
     this.whole?.dropNoise(what, more)
   }
 
-  /** For a file that turns out to be unreadable. */
+  /** Records that a file turned out to be unreadable and is skipped. */
   skip(file: LeftOut): void {
     this.#files.delete(file.path)
     this.#skipped.set(file.path, file)
@@ -104,7 +104,7 @@ export class CorpusStats {
     return [...this.#skipped.values()]
   }
 
-  /** Only the first warning on a topic is kept. */
+  /** Records a warning, unless there is already one on this topic. */
   warn(warning: string, topic = warning): void {
     if (!this.#warnings.has(topic)) this.#warnings.set(topic, warning)
     this.whole?.warn(warning, topic)
@@ -121,7 +121,7 @@ export class CorpusStats {
     return [...this.#dropped.values()].sort((a, b) => b.count - a.count)
   }
 
-  /** All that is not learned of the files that are read. */
+  /** Lists the content that was read but is excluded from training. */
   get account(): Pick<CorpusSummary, 'blank' | 'dropped' | 'unused' | 'noise'> {
     const dropped = this.dropped.map(({ why, count }) => ({ why, count }))
     const unused = [...this.#unused.values()]

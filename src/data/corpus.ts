@@ -90,7 +90,7 @@ export const readValidationFiles = (
 ): Promise<CollectedText> =>
   textOf({ files: withProgress(spreadWithinLimit(heldOut), reading), documents, rules, found }, named)
 
-/** Every peer reads the validation files before it starts, only to keep a sample if they are this large. */
+/** Limits the validation text that is read. Every peer reads it at startup, and keeps only a sample of so much. */
 const maxValidationBytes = 2 ** 28
 
 /** All validation files or, if they are very large, some at even distances. */

@@ -25,7 +25,7 @@ export const skippedFor = ({ message, remedy }: UserError, path: string, bytes?:
 /** Where most commands take the path of a text from. */
 export const whereNamed = ', in --corpus or in run.data.corpus of the swarm file'
 
-/** For commands that take the path as an argument and have no `--corpus`. */
+/** Runs `read` and removes `--corpus` from its error's remedy, for commands that take the path as an argument. */
 export async function ofArgument<T>(read: () => Promise<T>): Promise<T> {
   try {
     return await read()

@@ -12,7 +12,7 @@ export interface Examples {
   readonly hashes: readonly number[]
 }
 
-/** On average; hardly any text has more. */
+/** An upper bound on the average length of a token, which holds for almost any text. */
 export const maxBytesPerToken = 8
 
 /** The usual length of a passage. It holds a few sequences, so that most of them lie within one passage. */
@@ -45,7 +45,7 @@ export async function examplesIn(
   return { bounds, hashes }
 }
 
-/** The last document of a file has one more newline than its copies elsewhere. */
+/** Hashes a text without its final newlines, since a file's last document has one more than its copies elsewhere. */
 const hashOfText = (bytes: Uint8Array): number =>
   exampleHash(bytes.subarray(0, withoutLastNewlines(bytes, 0, bytes.length)))
 

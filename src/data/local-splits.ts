@@ -7,7 +7,7 @@ import { decompressedName } from './formats/bytes.js'
 import { localSubset } from './hub/splits.js'
 import { type Candidate, isShard, parseSplit } from './split-names.js'
 
-/** In order of preference, if a split is there in several. */
+/** The formats that hold records. If a split exists in several, the first is preferred. */
 const recordFormats: readonly FileFormat['kind'][] = [
   'parquet',
   'arrow',

@@ -21,9 +21,9 @@ export interface ModelFiles {
 
 const CONFIG = 'config.json'
 const ADAPTER = 'adapter_config.json'
-/** Its settings come last. */
+/** The files of a PEFT adapter, with its configuration last. */
 export const peftFiles: readonly string[] = ['adapter_model.safetensors', ADAPTER]
-/** Programs that leave config.json as it was describe their work in these. */
+/** Files that reveal a quantization method, for tools that leave config.json unchanged. */
 const besideConfig = new Map([
   ['quantize_config.json', 'gptq'],
   ['quant_config.json', 'awq'],
@@ -52,7 +52,7 @@ export const formatMarkersAmong = (paths: readonly string[]): readonly string[] 
   ...(isWhole(paths) ? [] : [pickled, gguf]).flatMap((form) => paths.find((path) => form.test(path)) ?? []),
 ]
 
-/** Null if nothing shows that the model is in another form. Reads only descriptions and headers. */
+/** Says why skein cannot read a model's format; null if it seems readable. Reads only configurations and headers. */
 export async function unsupportedFormat(model: ModelFiles): Promise<Refusal | null> {
   const paths = model.files.map(({ name }) => name)
   if (isPeftAmong(paths)) return null
@@ -139,7 +139,7 @@ const maxBytes = 2 ** 22
 const startOf = async ({ read, bytes }: DataFile): Promise<Buffer> =>
   Buffer.from(await read(0, Math.min(bytes, maxBytes)))
 
-/** A model that was turned back into floats often keeps the description of its quantization. */
+/** Whether any tensor really has a quantized type. A dequantized model often keeps its quantization settings. */
 async function hasPackedWeights({ files }: ModelFiles): Promise<boolean> {
   const weights = weightsAmong(files.map(({ name }) => name))
   for (const file of files.filter(({ name }) => weights.includes(name) && name.endsWith('.safetensors'))) {
@@ -150,7 +150,7 @@ async function hasPackedWeights({ files }: ModelFiles): Promise<boolean> {
   return false
 }
 
-/** Undefined if there is no such file or it is not JSON, which whoever reads the model reports. */
+/** Parses one of the model's JSON files; undefined if it is missing or invalid, which the loader reports later. */
 async function jsonIn({ files }: ModelFiles, path: string): Promise<unknown> {
   const file = files.find(({ name }) => name === path)
   const text = file === undefined ? '' : (await startOf(file)).toString()
@@ -161,7 +161,7 @@ async function jsonIn({ files }: ModelFiles, path: string): Promise<unknown> {
   }
 }
 
-/** They prepare images, video or audio for a model. skein only passes them on to exports. */
+/** The settings for preprocessing images, video or audio. skein only copies them to exports. */
 export const processorFiles = [
   'preprocessor_config.json',
   'processor_config.json',

@@ -11,7 +11,7 @@ const parts = Object.keys(words) as readonly Part[]
 export const partForWord = (word: string): Part | null =>
   parts.find((part) => words[part].includes(word)) ?? null
 
-/** Goes by the last matching word, as in `en/c4-validation.00000-of-00008.json.gz`; null if there is none. */
+/** The split that a path names last, as in `en/c4-validation.00000-of-00008.json.gz`; null if it names none. */
 export const partNamedIn = (path: string): Part | null =>
   path
     .toLowerCase()

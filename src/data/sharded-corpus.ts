@@ -205,8 +205,8 @@ function* finalTokens(
 const fingerprintBytes = 2 ** 16
 
 /**
- * A commit never changes. Other files are identified by their sizes and first bytes, which is enough to tell
- * them apart.
+ * A fingerprint of the corpus. It hashes the commit and file names of a dataset on the hub, or else the size and first
+ * bytes of each file, which is enough to tell corpora apart.
  */
 async function contentOf({ revision, train, heldOut }: CorpusSource): Promise<string> {
   const files = [...train, ...heldOut]

@@ -15,13 +15,13 @@ export interface Candidate<File> {
 export interface SplitName {
   /** As `--split` takes it. */
   readonly name: string
-  /** Null if the name does not say what the split is for. */
+  /** What the split is for; null if its name does not say. */
   readonly part: Part | null
   /** The words around the one that says so: `* sft` for both `train_sft` and `test_sft`, and `*` for `train`. */
   readonly variant: string
 }
 
-/** The last word that names a part decides, as in `c4-validation`, `testset` or `ReviewsTrain`. */
+/** Parses a split's name. The last known word decides, as in `c4-validation`, `testset` or `ReviewsTrain`. */
 export function parseSplit(name: string): SplitName {
   const spaced = name.replace(/(\p{Ll})(\p{Lu})/gu, '$1 $2').toLowerCase()
   const words: readonly string[] = spaced.match(/[\p{L}\p{M}]+|\d+/gu) ?? []
@@ -58,7 +58,7 @@ export function withSplits<File>(
   const trained = new Set(
     names.flat().flatMap(({ part, variant }) => (part === 'train' ? [withoutNumbers(variant)] : [])),
   )
-  // `wiki.test` beside `wiki.train` is no title, and neither is `test_matched` beside `train`.
+  // Tells a split's name from a title: `wiki.test` beside `wiki.train`, or `test_matched` beside `train`.
   const isNoTitle = ({ name, variant }: SplitName) =>
     /^\*( set| data)?$/.test(variant) ||
     trained.has(withoutNumbers(variant)) ||

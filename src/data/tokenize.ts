@@ -15,7 +15,7 @@ import { asText, BOUNDARY, needsWide, type Tokenizer, tokensAfter } from './toke
 
 export const fullRange = ({ text }: Pick<CollectedText, 'text'>): Range => ({ begin: 0, end: text.length })
 
-/** Takes a slow tokenizer ten milliseconds, and is large enough to make the pauses in between negligible. */
+/** Bytes tokenized between pauses. A slow tokenizer needs ten milliseconds for them, so the pauses cost little. */
 const pieceBytes = longestPiece
 const newline = 0x0a
 
@@ -89,7 +89,7 @@ interface Coding {
   readonly before?: Uint8Array
 }
 
-/** Tokens that are not learned are stored as negative numbers (model/operations/targets.ts). */
+/** Tokenizes one piece. Tokens that are masked from the loss are negative (model/operations/targets.ts). */
 function encoded(
   tokenizer: Tokenizer,
   piece: Uint8Array,

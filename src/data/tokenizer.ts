@@ -50,7 +50,7 @@ export function overrideTokenizer(tokenizer: Tokenizer, changes: Partial<Tokeniz
   }
 }
 
-/** No special token or word that matters at the boundary of two texts is longer, in characters or bytes. */
+/** The context kept where two texts meet, in characters or bytes. No special token or relevant word is longer. */
 export const BOUNDARY = 48
 
 /**

@@ -68,7 +68,7 @@ export async function validationSetOf(
   return byHash(examples, share, limits, `${share} of the passages of ${passageBytes} bytes`)
 }
 
-/** Leaves something to train on, even if half is to be held out. */
+/** The largest share that is ever held out, so that something is left to train on. */
 const maxShare = 0.75
 
 const hasOnlyConversations = ({ documentStarts, conversationHashes }: CollectedText): boolean =>

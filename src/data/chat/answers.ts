@@ -16,8 +16,8 @@ interface Answer {
 }
 
 /**
- * Usually one text; one for each answer if the template writes earlier answers differently from the last, or if
- * they have other tokens within a later prompt. Empty if nothing is answered.
+ * Renders a conversation with its loss mask. This gives one text, or one per answer if earlier answers have other text
+ * or tokens within a later prompt. The result is empty if nothing is answered.
  *
  * @param endOfText ends the answers if the template does not, because models also stop at this token
  * @throws UserError if the template fails
@@ -66,7 +66,7 @@ export function withLastAnswer(
   return { text: prompt + continuation(lead, rest), from: prompt.length }
 }
 
-/** Digits, because templates may change the case of letters. */
+/** A placeholder for a question. It consists of digits, because templates may change the case of letters. */
 const MARKER = '80808171717'
 
 /** What a model has to write after `prompt` to give the answer that `text` ends with. */
@@ -87,7 +87,7 @@ export function answersIn(messages: Conversation['messages']): readonly number[]
   return messages.map((_, i) => i).filter((i) => i > firstAsked && messages[i].role === 'assistant')
 }
 
-/** Those of `answersIn` that are neither switched off nor empty. */
+/** The positions of the answers to train on: those that are not empty and whose weight is not 0. */
 export const learnedAnswers = (messages: Conversation['messages']): readonly number[] =>
   answersIn(messages).filter((i) => {
     const { weight, content, tool_calls: calls } = messages[i]
@@ -120,7 +120,7 @@ const partsOf = ({ text, from, ending }: Answer) => [
   { from: ending, to: text.length },
 ]
 
-/** Quicker than `startsWith`, which compares one character at a time. */
+/** A faster `startsWith`. The built-in one compares one character at a time. */
 const beginsWith = (text: string, start: string): boolean => text.slice(0, start.length) === start
 
 /** Length of the common prefix of two texts. */

@@ -4,7 +4,7 @@ import type { Conversation } from './conversation.js'
 import { shownAnswer, thinkTags } from './reasoning.js'
 
 const SAMPLED_CHARACTERS = 2 ** 21
-/** A check renders a conversation again, so only so many of each sequence of roles get one. */
+/** Limits the checks per sequence of roles, and the number of such sequences. Each check renders the text again. */
 const checked = { ofEachShape: 50, shapes: 100 }
 
 export class ChatStats {
@@ -33,12 +33,12 @@ export class ChatStats {
         this.sample += `${content}${JSON.stringify(calls) ?? ''}\n`
   }
 
-  /** Undefined if there is nothing to say. */
+  /** The facts collected about the conversations; undefined if there are none. */
   get facts(): ChatFacts | undefined {
     return this.#facts !== null && Object.keys(this.#facts).length > 0 ? this.#facts : undefined
   }
 
-  /** Counts the conversation as checked, if it is. */
+  /** Whether the limits allow checking this conversation. If so, it counts towards them. */
   isWorthChecking({ messages, tools }: Conversation): boolean {
     const shape = String([tools !== undefined, messages.map(({ role }) => role)])
     const count = this.#shapes.get(shape) ?? 0

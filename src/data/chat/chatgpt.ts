@@ -58,6 +58,6 @@ export function chatGptMessages(record: Fields, unused: Unused[]): readonly Fiel
   return messages
 }
 
-/** Such as "Thought for 5 seconds". */
+/** Whether the content is a notice from ChatGPT itself, such as "Thought for 5 seconds". */
 const isNotice = ({ content_type: type }: Fields): boolean =>
   type === 'reasoning_recap' || type === 'model_editable_context'

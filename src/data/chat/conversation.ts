@@ -34,7 +34,7 @@ export interface Conversation {
   readonly unused?: readonly Unused[]
 }
 
-/** A conversation that cannot be learned as it is meant. The message says why, of one or of many alike. */
+/** A conversation that cannot be trained on. The message says why, and is worded to fit one or many of them. */
 export class UnusableConversation extends Error {
   /** @param remedy what to do if nothing else is left */
   constructor(

@@ -15,7 +15,7 @@ import { type ChatTemplate, TemplateError, templateOf } from './template.js'
 import { adaptToTemplate } from './template-support.js'
 
 export interface ChatRendering {
-  /** ChatML if omitted. */
+  /** The source of the chat template; ChatML if omitted. */
   readonly template?: string
   readonly tokenizer?: Tokenizer
   readonly isAsBefore: boolean
@@ -25,10 +25,10 @@ export interface ChatRendering {
   readonly found: CorpusStats
 }
 
-/** A few conversations may be too large for a template. If more are, each would take as long to fail. */
+/** How many conversations may exceed the template's limits before reading stops. Each such failure is slow. */
 const maxOverLimit = 5
 
-/** Empty if it is left out. @throws UserError if the template is unusable */
+/** Renders a conversation as documents; none if it is skipped. @throws UserError if the template is unusable */
 export function documentsOfChat(conversation: Conversation, writing: ChatRendering): readonly DocumentPart[] {
   const { found, isAsBefore } = writing
   const template = templateOf(writing.template, !readerOf(writing.rules).followsPrompts)
@@ -77,7 +77,7 @@ function presentDocuments(
   return texts.map((bytes) => ({ starts: true, bytes, isMarked: true, hash }))
 }
 
-/** An ending stops an answer even if it is not a token of its own. */
+/** Finds a special token in the messages. In an answer, the template's ending counts too, as it stops generation. */
 function specialTokenIn(
   { messages }: Conversation,
   ending: string,
@@ -93,7 +93,7 @@ function specialTokenIn(
   return undefined
 }
 
-/** Null if it has none. */
+/** A pattern that matches the tokenizer's special tokens; null if it has none. */
 const specialTokensOf = memoized((tokenizer: Tokenizer): RegExp | null => {
   const texts = addedTokensOf(tokenizer).flatMap(({ content, special }) => (special ? [content] : []))
   const pattern = texts.map((text) => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')).join('|')

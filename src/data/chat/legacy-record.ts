@@ -76,7 +76,7 @@ const roles: Readonly<Record<string, string>> = {
   observation: 'tool',
 }
 
-/** Null if it is not a list of messages. */
+/** Parses a list of messages; null if the value is something else. */
 function messagesOf(value: unknown): readonly Message[] | null {
   // Tables contain them as JSON.
   const list = typeof value === 'string' && /^\s*\[\s*\{/.test(value) ? asJson(value) : rowsOf(value)
@@ -95,8 +95,8 @@ function messageOf(value: unknown): Message | null {
 }
 
 /**
- * Some messages consist of several parts. Images and sounds are not supported, because a language model
- * cannot read them.
+ * The text of a message, joined if it has several parts. Returns null if a part is an image or a sound, which a
+ * language model cannot read.
  */
 function textOf(content: unknown): string | null {
   if (typeof content === 'string') return content

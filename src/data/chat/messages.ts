@@ -9,7 +9,7 @@ const otherNames = {
   user: ['human', 'prompter'],
   assistant: ['gpt', 'chatgpt', 'bot', 'ai', 'model'],
   tool: ['observation', 'function', 'function_response', 'function-response', 'tool_response', 'ipython'],
-  /** The assistant's, with a call as its content. */
+  /** Roles for an assistant message whose content is a tool call. */
   call: ['function_call', 'function-call', 'tool_call'],
 }
 const roles = new Map(
@@ -23,7 +23,7 @@ const roleKeys = ['role', 'from', 'sender', 'speaker', 'author']
 const contentKeys = ['content', 'value', 'text', 'parts', 'message']
 export const reasoningKeys = ['reasoning_content', 'reasoning', 'thinking']
 const callKeys = ['tool_calls', 'function_call']
-/** Whether to learn a message, as OpenAI, Axolotl and ms-swift ask it, and the opposite, as torchtune does. */
+/** Fields that turn the loss on for a message (OpenAI, Axolotl, ms-swift), and one that turns it off (torchtune). */
 const switches = ['weight', 'train', 'training', 'loss', 'loss_mask', 'loss_scale']
 const mask = 'masked'
 
@@ -53,7 +53,7 @@ export function messagesOf(list: readonly unknown[], unused: Unused[]): readonly
   })
 }
 
-/** Several if it contains results of tools, because templates expect a message for each. */
+/** Normalizes one message. Each tool result in it becomes a message of its own, as templates expect. */
 function messageOf(fields: Fields, roleKey: string, unused: Unused[]): readonly Message[] {
   const named = (fields[roleKey] as string).trim()
   const role = roles.get(named.toLowerCase()) ?? named
@@ -96,7 +96,7 @@ function isSwitchedOff(fields: Fields, unused: Unused[]): boolean {
 export const onlyRead = 'read, but not learned'
 export const onlyOnOrOff = 'values other than 0 count as 1'
 
-/** What a tool returns may be any JSON. */
+/** Serializes a tool's result as JSON, unless it is a scalar or a list of content parts. */
 function resultOf(value: unknown): unknown {
   const isParts =
     Array.isArray(value) && value.length > 0 && value.every((part) => isObject(part) && isPart(part))

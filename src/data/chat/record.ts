@@ -27,7 +27,7 @@ import { toolsOf } from './tools.js'
 import { flagOf, isBookkeeping, isEmpty, quoted, unpacked } from './values.js'
 
 const lists = ['messages', 'conversations', 'conversation', 'dialogue', 'dialog']
-/** Of Claude's export and of Gemini, both JSON. In a table, such a column has plain text. */
+/** The message lists of Claude's export and of Gemini. They count only in JSON: such table columns hold text. */
 const listsOfJson = ['chat_messages', 'contents']
 const questions = ['instruction', 'prompt', 'question', 'query', 'input']
 const contexts = ['input', 'context', 'passage']
@@ -124,7 +124,7 @@ export function unusedField(name: string): readonly Unused[] {
   return [{ what: quoted(name), why }]
 }
 
-/** A shorter text may occur in a message by chance. */
+/** A context longer than this counts as quoted if a message contains it. A shorter one may match by chance. */
 const longQuote = 40
 
 interface Field {
@@ -155,7 +155,7 @@ class RecordReader {
 
   /** @throws UnusableConversation */
   ofPair({ prompts, answer: name }: Pair, isNamed: boolean): Conversation {
-    // That no label applies has to be learned too.
+    // An empty list is a valid answer: the model has to learn that no label applies.
     if (isNamed && Array.isArray(this.fields[name])) this.#left.add(name)
     const answer = this.#take([name])
     if (answer === undefined) throw new UnusableConversation('the answer is empty')
@@ -277,7 +277,7 @@ class RecordReader {
     return list === null ? [{ role, content: textOf(value, quoted(name)) }] : messagesOf(list, this.#unused)
   }
 
-  /** Adds it to the first question, since all answers may depend on it, unless a message has it already. */
+  /** Adds the record's context to the first question, where all answers see it, unless a message already has it. */
   #withContext(asked: readonly Message[]): readonly Message[] {
     const at = asked.findIndex(({ role }) => role === 'user')
     if (at < 0) return asked
@@ -367,7 +367,7 @@ class RecordReader {
 
 type Turns = Pick<Conversation, 'messages' | 'column'>
 
-/** An answer may be a whole conversation that begins with the question, which must not appear twice. */
+/** Joins a prompt and its reply. If the reply is a conversation that repeats the question, the copy is dropped. */
 function joined(asked: readonly Message[], reply: readonly Message[]): readonly Message[] {
   const [given, repeated] = [asked, reply].map((list) => list.filter(({ role }) => role === 'user'))
   // The question may have a context after it.
@@ -383,7 +383,7 @@ const flattened = (value: unknown): unknown => (typeof value === 'object' ? JSON
 
 const renamed = ({ name }: Field): string => `to learn them anyway, remove or rename ${quoted(name)}`
 
-/** A text may be JSON about other things that have a `from` or a `role`. */
+/** Whether a text is a serialized list of messages, and not other JSON that happens to have `from` or `role`. */
 function isOfMessages(text: string): boolean {
   const list = listIn(text)
   return list !== null && hasUsualRoles(list) && /['"](content|value)['"]\s*:/.test(text)

@@ -54,7 +54,7 @@ export function withVariables(source: string, variables: DataConfig['templateVar
   }, source)
 }
 
-/** Not JSON, whose escapes for control characters the Jinja library cannot read. */
+/** Writes a value as a Jinja literal. The library cannot read JSON's escapes for other control characters. */
 const literalOf = (value: string | number | boolean): string =>
   typeof value === 'string'
     ? `"${value.replace(/["\\\n\r]/g, (character) => JSON.stringify(character).slice(1, -1))}"`

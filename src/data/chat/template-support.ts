@@ -9,7 +9,7 @@ import { type ChatTemplate, TemplateError } from './template.js'
 import { usesVariable } from './template-settings.js'
 import { isBookkeeping, quoted } from './values.js'
 
-/** Each answer is rendered with all that precedes it, so the work grows with the square of this. */
+/** The limit per conversation. Each answer is rendered with all that precedes it, so the work is quadratic. */
 const maxMessages = 1_000
 
 /**
@@ -76,7 +76,7 @@ interface Fit {
   readonly needsText: boolean
 }
 
-/** Conversations of the same shape fare alike, and a corpus has few shapes. */
+/** Caches what a template supports for each shape of conversation. A corpus has only a few shapes. */
 const fits = new WeakMap<ChatTemplate, Map<string, Fit>>()
 const maxShapes = 1_000
 

@@ -53,7 +53,7 @@ const answer = { role: 'assistant', content: 'Geese do.' }
 
 export class ChatTemplate {
   readonly #template: Pick<Template, 'parsed'>
-  /** Null until it is first needed. */
+  /** Caches `afterAnswer`; null until it is first needed. */
   #afterAnswer: string | null = null
   #ending: string | null = null
 

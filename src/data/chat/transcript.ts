@@ -2,7 +2,7 @@
 import { type Fields, UnusableConversation } from './conversation.js'
 import { asJson } from './values.js'
 
-/** A dialogue keeps to one style, so a speaker in another style is part of a message. */
+/** The styles of speaker labels. A dialogue uses only one, so a label in another style is part of a message. */
 const styles = [
   /(?:^|\n\n)(Human|Assistant):/,
   /(?:^|\n)(System|User|Assistant):/,

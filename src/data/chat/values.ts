@@ -10,7 +10,7 @@ export const isEmpty = (value: unknown): boolean =>
   (typeof value === 'string' && /^\s*(\[\s*\]\s*)?$/.test(value)) ||
   (typeof value === 'object' && Object.keys(value).length === 0)
 
-/** Undefined if it is neither yes nor no. */
+/** Parses a boolean such as `yes`, `false` or 1; undefined for any other value. */
 export function flagOf(value: unknown): boolean | undefined {
   const text = typeof value === 'object' ? '' : String(value).trim()
   const number = /^[\d.,+-]/.test(text) ? Number(text.replace(',', '.')) : Number.NaN

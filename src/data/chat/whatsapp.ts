@@ -9,7 +9,7 @@ import type { Message } from './conversation.js'
 import { quoted } from './values.js'
 
 interface Sent {
-  /** Undefined for a notice by WhatsApp. */
+  /** The sender; undefined for a notice from WhatsApp itself. */
   readonly who: string | undefined
   readonly text: string
   /** In milliseconds, for each order of day, month and year: the export does not say which the phone uses. */
@@ -19,7 +19,7 @@ interface Sent {
 const stamp =
   /^[\u200e\u200f]?\[?(\d{1,4})[./-] ?(\d{1,2})[./-] ?(\d{1,4})\.?,? (\d{1,2})[:.](\d\d)(?:[:.]\d\d)?(?:\s?([ap])\.?\s?m\.?)?(?:\]| -) (?:((?:[^:\n"“„]|["“„][^:\n"“”„]{1,30}["“”]){1,60}):(?: |$))?/gim
 
-/** Names come with marks of direction, unusual spaces, and a tilde if they are not among the contacts. */
+/** Normalizes a name. Exports add direction marks, unusual spaces, and a tilde for people who are not contacts. */
 const plainName = (name: string): string =>
   name
     .replace(/\p{Cf}|~/gu, '')
@@ -77,7 +77,7 @@ export const speakerRemedy = (names: readonly string[]): string =>
   `name the person to imitate (${listOf(names)}), as in ${asOptions({ speaker: names[0] ?? 'NAME' })}`
 
 const maxPauseMs = 6 * 3_600_000
-/** A chat may go on for days, but a conversation has to fit the context. */
+/** A chat is cut at the next question after this many turns, so that each conversation fits the context. */
 const maxTurns = 20
 
 /** @throws Unreadable if that person wrote nothing */

@@ -3,7 +3,7 @@ import type { FileFormat } from '../data-file.js'
 import type { Refusal } from '../formats/binary-formats.js'
 import { withoutPassword } from './unreadable.js'
 
-/** By their ending, or else by an entry near the beginning of the archive. */
+/** ZIP-based formats. They are recognised by their extension, or else by an entry near the start of the archive. */
 const zipped = [
   { kind: 'zip', ending: /\.zip$/i },
   { kind: 'docx', ending: /\.do[ct][xm]$/i, entry: 'word/document.xml' },

@@ -27,7 +27,7 @@ export function readProperty(format: Format, name: string, { val, ascii, asciiTh
   else if (name === 'ilvl') format.level = integerIn(val)
 }
 
-/** Also ends a cycle of styles that are based on each other. */
+/** Limits the depth of style inheritance, which also ends cycles. */
 const maxAncestors = 20
 
 /** @returns a function that completes a format by its style */

@@ -22,7 +22,7 @@ function scripts(base = '', below = '', above = ''): string {
   return /[⁰¹²³⁴-₎′]$/.test(text) ? text : text + boundary
 }
 
-/** Without a bar, it is a binomial coefficient or the like. */
+/** Writes a fraction as `a/b`. One without a bar, such as a binomial coefficient, becomes `a; b`. */
 const fraction = (above: string, below: string, hasBar: boolean): string =>
   hasBar ? `${boundary}${grouped(above)}/${grouped(below)}${boundary}` : `${above}; ${below}`
 

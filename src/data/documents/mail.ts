@@ -10,10 +10,10 @@ import { mboxLine } from './detect.js'
 import type { DocumentReading } from './document-reading.js'
 import { encrypted, maxUnpackedBytes, tooLarge } from './unreadable.js'
 
-/** Of mails forwarded within each other. Deeper ones count as attachments. */
+/** The maximum nesting depth of forwarded mails. Deeper ones count as attachments. */
 const maxForwards = 10
 
-/** Some versions of Node give the parser control characters for the quotes, dashes and euro of Windows-1252. */
+/** Restores the quotes, dashes and euro of Windows-1252, which some Node versions decode as control characters. */
 const withPunctuation = (text: string): string =>
   text.replace(/[\x80-\x9f]+/g, (some) => decodeWith('windows-1252', Buffer.from(some, 'latin1')))
 

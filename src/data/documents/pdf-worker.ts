@@ -8,7 +8,7 @@ import { inFont, NotationWriter, type Script } from './notation.js'
 
 export interface PdfLimits {
   readonly maxBytes: number
-  /** The thread ends with it if a file unpacks to more. */
+  /** The thread's exit code if a file decompresses beyond the limit. */
   readonly exitCode: number
 }
 
@@ -52,7 +52,7 @@ console.warn = (message: string) => {
 process.on('unhandledRejection', () => {})
 
 const reader = {
-  /** Null if it takes a password. */
+  /** Extracts the text of a PDF; null if it needs a password. */
   async read(data: Uint8Array, keepsNotation: boolean): Promise<PdfText | null> {
     allocated = 0
     fault = undefined

@@ -52,7 +52,7 @@ function withWholeWords(text: string): string {
     )
 }
 
-/** A font that does not say which letters its shapes stand for gives control and private characters. */
+/** Whether a text has many control and private-use characters, which fonts without a Unicode mapping produce. */
 const isGarbled = (text: string): boolean =>
   text.replace(/[\p{Cc}\p{Co}\ufffd]/gu, '').length < 0.85 * text.length
 
@@ -108,7 +108,7 @@ let thread: ServiceThread<PdfReader, { read: number }> | undefined
 let idle: NodeJS.Timeout | undefined
 let previous: Promise<unknown> = Promise.resolve()
 
-/** One file at a time, so that none fails for what another did to the thread. */
+/** Queues a PDF for the thread. Files are read one at a time, so that a crash affects only the one that caused it. */
 function inTurn(file: DataFile, keepsNotation: boolean): Promise<PdfText | null> {
   const result = previous.then(() => inThread(file, keepsNotation))
   previous = result.catch(() => {})

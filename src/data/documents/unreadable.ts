@@ -3,7 +3,7 @@ import { UserError } from '../../base/user-error.js'
 import type { DataFile } from '../data-file.js'
 import { openBytes } from '../formats/bytes.js'
 
-/** Ends the command if the file was named, and only skips it in a folder. */
+/** A document that gives no text. It is fatal if the user named the file; within a folder, the file is skipped. */
 export class Unreadable extends UserError {
   /** @param why follows the name of the file, for example `is encrypted` */
   constructor(path: string, why: string, remedy: string, cause?: unknown) {
@@ -12,7 +12,7 @@ export class Unreadable extends UserError {
 }
 
 export const maxUnpackedBytes = 256 * 2 ** 20
-/** Real documents stay far below this, and the XML parser takes longer for each tag the deeper it is. */
+/** The maximum nesting depth, far above that of real documents. The XML parser slows down with depth. */
 export const maxDepth = 1_000
 
 export const resave = 'open it in its own program, save it as plain text or CSV, and use that file'
@@ -30,7 +30,7 @@ export type Grow = (bytes: number) => void
 /** The memory that a list item, a repeated cell or a part of an equation takes besides its text. */
 export const bytesPerPiece = 128
 
-/** A small file can repeat a long text or span a huge grid, so readers count what they make of it. */
+/** Makes a counter that limits a reader's output. A small file can repeat a long text or span a huge grid. */
 export function sizeLimit(path: string): Grow {
   let size = 0
   return (bytes) => {
@@ -50,7 +50,7 @@ const speaksForItself = (error: unknown): error is Error =>
   (error as Error).name === 'AbortError' ||
   (error as NodeJS.ErrnoException).code === 'ERR_MODULE_NOT_FOUND'
 
-/** Whatever a parser throws means that the file is not what it should be. @param what for example `a PDF` */
+/** Reports a parser's exception as a damaged file. @param what for example `a PDF` */
 export const damaged = (path: string, what: string, cause: unknown): Error =>
   speaksForItself(cause)
     ? cause

@@ -10,7 +10,7 @@ import { type Attributes, elements, mainPartOf, relationsOf, walk } from './xml.
 
 export interface Sheet {
   readonly name: string
-  /** Null if the sheet is hidden. */
+  /** The sheet's rows; null if it is hidden. */
   readonly rows: readonly Row[] | null
   /** A formula without a result, in a column that is read or where the headings should be. */
   readonly uncalculated?: { readonly address: string; readonly isHeading: boolean }
@@ -135,7 +135,7 @@ const builtIn = {
   ...{ 13: '# ??/??', 15: 'd-mmm-yy', 16: 'd-mmm', 17: 'mmm-yy', 18: 'h:mm AM/PM', 19: 'h:mm:ss AM/PM' },
   ...{ 20: 'h:mm', 21: 'h:mm:ss', 22: 'yyyy-mm-dd h:mm', 45: 'mm:ss', 46: '[h]:mm:ss', 47: 'mm:ss.0' },
 }
-/** Excel allows no longer one. */
+/** The maximum length of a number format in Excel. */
 const maxFormat = 255
 
 async function stylesOf(archive: Archive, part: string): Promise<Workbook['styles']> {

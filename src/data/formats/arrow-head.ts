@@ -110,7 +110,7 @@ class Table {
     return { begin: vector + 4, length }
   }
 
-  /** Null if the field is omitted, which means that it has its default value. */
+  /** The position of a field; null if it is omitted, which means that it has its default value. */
   #placeOf(field: number): number | null {
     const { view } = this.buffer
     const at = 4 + 2 * field

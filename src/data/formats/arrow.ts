@@ -12,7 +12,7 @@ import type { Records } from './records.js'
 const magic = 'ARROW1'
 const magicBytes = 8
 /** Larger than any batch of rows that libraries write. */
-const maxOfMessage = 2 ** 30
+const maxMessageBytes = 2 ** 30
 
 /** Arrow's numbers for list types. */
 const lists: readonly number[] = [12, 21]
@@ -31,7 +31,7 @@ export async function* textsOfArrow(file: DataFile, records: Records): Rows {
       continue
     }
     const table = orReadError(file, () =>
-      tableFromIPC([...before, message], { useBigInt: !records.isAsBefore }),
+      tableFromIPC([...before, message], { useBigInt: !records.usesLegacyRules }),
     )
     const names = table.schema.fields.map(({ name }) => name ?? '')
     records.useSchema(
@@ -76,7 +76,7 @@ async function* messagesOf(file: DataFile): AsyncGenerator<Message, void, undefi
     if (headBytes < 0 || end > bytes) throw truncated(file)
     const head = await read(at + 8, end)
     const { bodyBytes, kind } = orReadError(file, () => arrowHead(head))
-    if (!(bodyBytes >= 0 && bodyBytes <= maxOfMessage) || end + bodyBytes > bytes) throw truncated(file)
+    if (!(bodyBytes >= 0 && bodyBytes <= maxMessageBytes) || end + bodyBytes > bytes) throw truncated(file)
     yield { message: await read(at, end + bodyBytes), kind }
     at = end + bodyBytes
   }

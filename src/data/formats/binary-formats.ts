@@ -60,8 +60,8 @@ export function refusalOf(head: Uint8Array): Refusal | null {
 }
 
 /**
- * A text with a single stray zero is not binary: its position is reported later. Nor is UTF-16, which has
- * many zeros.
+ * Whether a file looks binary, judging by its zeros and control characters. UTF-16 does not count, and neither does a
+ * text with a single stray zero, whose position is reported later.
  */
 function isBinary(head: Uint8Array): boolean {
   const some = head.subarray(0, 8_000)

@@ -1,7 +1,7 @@
 // Recovers the numbers, lists and records that a table without types has written as text.
 import { unpacked } from '../chat/values.js'
 
-/** Undefined if it is no number. */
+/** Parses a cell as a decimal number; undefined if it is something else. */
 export function numberIn(value: unknown): number | undefined {
   if (typeof value === 'number') return value
   return typeof value === 'string' && /^-?\d+(\.\d+)?$/.test(value.trim()) ? Number(value) : undefined
@@ -11,8 +11,8 @@ export function numberIn(value: unknown): number | undefined {
 const numpyParts =
   /('[^'\\]*(?:\\.[^'\\]*)*'?|"[^"\\]*(?:\\.[^"\\]*)*"?)(\s+(?=['"]))?|array\(|(?:,\s+dtype=\w+)?\)/gs
 
-/** Like `unpacked`, and also for the arrays that pandas and `datasets` write to CSV: `['a' 'b']` and `array([1])`. */
-export function structureIn(value: unknown): unknown {
+/** Parses a list or record in a cell, like `unpacked`. It also reads NumPy arrays: `['a' 'b']` and `array([1])`. */
+export function parseCell(value: unknown): unknown {
   const usual = unpacked(value)
   if (typeof usual !== 'string' || !/^\s*[[{]/.test(usual)) return usual
   const parsed = unpacked(usual.replace(numpyParts, (_, text = '', gap) => (gap ? `${text},` : text)))

@@ -2,7 +2,7 @@
 import { isObject } from '../../base/records.js'
 import { type Fields, UnusableConversation } from '../chat/conversation.js'
 import { isEmpty, quoted, rowsOf } from '../chat/values.js'
-import { numberIn, structureIn } from './cells.js'
+import { numberIn, parseCell } from './cells.js'
 import { unlabelled } from './class-names.js'
 
 export const letters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ'
@@ -31,7 +31,7 @@ export function choiceColumns(names: readonly string[]): readonly string[] {
   return []
 }
 
-/** Null if the columns hold something else, such as settings. */
+/** Reads the choices and assigns their letters; null if the columns hold something else, such as settings. */
 export function choicesIn(fields: Fields, columns: readonly string[]): readonly Choice[] | null {
   const given =
     columns.length === 1
@@ -45,7 +45,7 @@ export function choicesIn(fields: Fields, columns: readonly string[]): readonly 
 }
 
 function listedIn(value: unknown): readonly Omit<Choice, 'letter'>[] {
-  const list = rowsOf(structureIn(value))
+  const list = rowsOf(parseCell(value))
   if (isObject(list)) {
     const entries = Object.entries(list).map(([key, text]) => ({ key: key.toUpperCase(), text }))
     return entries.every(({ key }) => key.length === 1) ? entries : []

@@ -10,16 +10,13 @@ const lineFeed = 0x0a
 const sampledBytes = 2 ** 13
 /** Tolerated share of letters in places where words do not have them: names and brands do. */
 const oddTolerated = 0.1
-/**
- * Tried in addition to the library's guesses: it is unreliable for short texts and does not know the last
- * three.
- */
+/** Encodings to try besides the library's guesses. It is unreliable for short texts and lacks the last three. */
 const common = [
   ...['windows-1252', 'windows-1250', 'windows-1251', 'iso-8859-2', 'koi8-u', 'windows-1254', 'windows-1253'],
   ...['windows-1255', 'windows-1256', 'ibm866', 'macintosh', 'x-mac-cyrillic', 'windows-1257'],
 ]
 
-/** Null if the encoding cannot be determined. */
+/** Detects the most likely encoding; null if none gives plausible text. */
 export async function codePageOf(bytes: Uint8Array): Promise<string | null> {
   const sample = linesBeyondAscii(bytes)
   const { default: library } = await import('chardet')
@@ -36,8 +33,8 @@ export async function codePageOf(bytes: Uint8Array): Promise<string | null> {
 }
 
 /**
- * Single-byte encodings and the double-byte ones of East Asia. The others have marks, or were recognised by
- * their zeros.
+ * Whether to try a guessed encoding. Only single-byte and East Asian double-byte encodings qualify: the others have
+ * marks, or were already recognised by their zeros.
  */
 function isSupported(name: string): boolean {
   // The library mistakes short French texts for Lithuanian.
@@ -49,7 +46,7 @@ function isSupported(name: string): boolean {
   }
 }
 
-/** Windows assigns letters to codes that the ISO standard leaves unused. */
+/** Corrects ISO-8859-2 to Windows-1250 if the text has codes that only Windows assigns to letters. */
 const nameOf = (name: string, sample: Uint8Array): string =>
   name === 'ISO-8859-2' && sample.some((byte) => byte >= 0x80 && byte < 0xa0) ? 'windows-1250' : name
 

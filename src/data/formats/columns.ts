@@ -24,7 +24,7 @@ export function fieldOf(fields: Readonly<Record<string, unknown>>, wanted: strin
   return place === undefined ? undefined : fields[names[place]]
 }
 
-/** For a message. A row that is taken for the names may hold long texts. */
+/** Lists column names for a message. They are shortened, because a row mistaken for the header may be long. */
 export const listOf = (names: readonly string[]): string =>
   names
     .slice(0, 12)

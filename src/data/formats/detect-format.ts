@@ -10,7 +10,7 @@ import { compressionOf, decompressedName, openBytes } from './bytes.js'
 import { messengerOf } from './messengers.js'
 import { isUnclosed } from './nesting.js'
 
-/** What the present rules recognise among local files, and earlier ones do not. */
+/** The kinds of local files to recognise, beyond those that all reader versions know. */
 export interface Known {
   readonly documents?: boolean
   readonly drawings?: boolean
@@ -96,7 +96,7 @@ function jsonForm(text: string, isOneDocument: boolean): FileFormat {
   return { kind: !isCut && /^[{[]/.test(line) && isUnclosed(line) ? 'json-values' : 'json-lines' }
 }
 
-/** Source code or a letter may also begin with a brace. */
+/** Whether the first line is JSON, or opens a JSON value. Source code or a letter may also begin with a brace. */
 function hasRecords(text: string): boolean {
   const [first] = text.trimStart().split(/\r\n?|\n/, 1)
   try {

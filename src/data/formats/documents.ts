@@ -27,7 +27,7 @@ export interface Reading extends Pick<DataLayout, 'speaker' | 'noise'> {
   readonly column: string
   /** The columns of prompts and answers, which are read instead. */
   readonly pair?: ColumnPair
-  /** Set if only the words count, so that no conversation is left out for what a template cannot write. */
+  /** Set when reading for a tokenizer. Conversations are then kept even if the template cannot render all parts. */
   readonly isForTokenizer?: boolean
   /** The chat template that turns conversations into text; ChatML if omitted. */
   readonly template?: string
@@ -137,7 +137,7 @@ function cleaned(row: Row, found: CorpusStats): Row {
 /** Loaded only when needed, because of its package, and kept, because importing it for each row is slow. */
 let chat: typeof import('../chat/documents.js') | undefined
 
-/** Empty for a blank text and for a conversation that is left out. */
+/** Converts a row to documents. A blank text or a skipped conversation gives none. */
 async function documentsIn(
   row: Row,
   file: DataFile,

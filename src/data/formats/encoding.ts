@@ -18,7 +18,7 @@ const [lineFeed, carriageReturn] = [0x0a, 0x0d]
 /** The byte order marks of UTF-32. The first one begins like that of UTF-16. */
 const utf32 = [Buffer.of(0xff, 0xfe, 0, 0), Buffer.of(0, 0, 0xfe, 0xff)]
 /** Length of the longest UTF-8 character. */
-const maxOfCharacter = 4
+const maxCharacterBytes = 4
 
 /** @throws UserError if it is not text, or its encoding cannot be detected */
 export async function* utf8Of(text: EncodedText): ByteStream {
@@ -46,14 +46,14 @@ async function* decodedAs(encoding: string, name: string, bytes: ByteStream): By
   const encoder = new TextEncoder()
   for await (const piece of bytes) {
     const text = encoder.encode(decoder.decode(piece, { stream: true }))
-    if (text.includes(0)) throw withZeroLetter(name, encoding)
+    if (text.includes(0)) throw nulCharacterError(name, encoding)
     yield text
   }
   yield encoder.encode(decoder.decode())
 }
 
-/** In UTF-16, half of the bytes may be zeros, so that the text has to be converted before zeros are removed. */
-function withZeroLetter(name: string, encoding: string): Error {
+/** The error for a NUL character. UTF-16 is full of zero bytes, so it must be converted before they are removed. */
+function nulCharacterError(name: string, encoding: string): Error {
   const first = encoding.startsWith('utf-16')
     ? `convert it to UTF-8 with \`iconv -f ${encoding.toUpperCase()} -t UTF-8\`, then `
     : ''
@@ -106,7 +106,7 @@ async function codePage(
 
 /** Where a character begins that continues in the next piece; otherwise the end. */
 function completeEnd(bytes: Uint8Array): number {
-  for (let back = 1; back < maxOfCharacter && back <= bytes.length; back++) {
+  for (let back = 1; back < maxCharacterBytes && back <= bytes.length; back++) {
     const byte = bytes[bytes.length - back]
     if ((byte & 0xc0) === 0x80) continue
     const length = byte >= 0xf8 ? 1 : byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : byte >= 0xc0 ? 2 : 1

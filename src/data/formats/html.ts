@@ -139,7 +139,7 @@ interface Context {
   table?: Table
 }
 
-/** Powers of powers go no deeper in real texts, but tags that are never closed do. */
+/** Limits the nesting of superscripts and subscripts. Only unclosed tags go deeper. */
 const maxScripts = 4
 
 /** Adds powers, indices, symbols, equations, list numbers and merged cells to a page. */

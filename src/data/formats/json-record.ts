@@ -36,7 +36,7 @@ export function textsOfRecord(place: RecordLocation, record: Uint8Array, records
   const parsed = parse(place, records.prepareJson(json))
   // A record may be just a string, or just the messages.
   if (typeof parsed === 'string') return [parsed]
-  const isOfMessages = !records.isAsBefore && Array.isArray(parsed) && records.column === usualColumn
+  const isOfMessages = !records.usesLegacyRules && Array.isArray(parsed) && records.column === usualColumn
   const value = isOfMessages && listIn(parsed) !== null ? { messages: parsed } : parsed
   const fillsFile =
     place.of !== 'element' && 2 * record.length > place.file.bytes && /\.json\b/i.test(place.file.name)
@@ -47,7 +47,7 @@ export function textsOfRecord(place: RecordLocation, record: Uint8Array, records
   return texts
 }
 
-/** A file may be one object of columns, which a path or a template would otherwise take for a single row. */
+/** Applies a path or template to each row of an object of columns, which would otherwise count as a single row. */
 function computedRows(fields: Fields, records: Records): readonly Row[] | null {
   if (!records.isComputed(Object.keys(fields)) || !isOfColumns(fields)) return null
   const rows = rowsOf(fields).map((row) => records.conversationIn(row) ?? '')
@@ -88,9 +88,9 @@ function conversationsOf(fields: Fields, records: Records, read: Records['pairIn
   return all.length > 0 && all.every((one) => one !== null) ? all : found && [found]
 }
 
-function tableIn(fields: Fields, { isAsBefore }: Records): readonly Fields[] | undefined {
+function tableIn(fields: Fields, { usesLegacyRules }: Records): readonly Fields[] | undefined {
   const { columns, data } = fields
-  if (isAsBefore) return isOfColumns(fields) ? rowsOf(fields) : Object.values(fields).find(areRecords)
+  if (usesLegacyRules) return isOfColumns(fields) ? rowsOf(fields) : Object.values(fields).find(areRecords)
   if (Array.isArray(columns) && areTexts(columns) && Array.isArray(data))
     return data.map((row) => Object.fromEntries(columns.map((name, i) => [name, row?.[i]])))
   const values = Object.values(fields)
@@ -132,7 +132,7 @@ function isOfColumns(fields: Fields): boolean {
  */
 function textsOfTable(fields: Fields, records: Records): readonly string[] | null {
   const { columns, data, ...others } = fields
-  const { column, isAsBefore } = records
+  const { column, usesLegacyRules } = records
   if (Array.isArray(columns) && areTexts(columns) && Array.isArray(data)) {
     const place = records.textColumn(columns)
     const cells = place === undefined ? [1] : data.flatMap((row) => row?.[place] ?? '')
@@ -142,22 +142,22 @@ function textsOfTable(fields: Fields, records: Records): readonly string[] | nul
   }
   const hasText = (row: unknown) => isObject(row) && fieldOf(row, column) !== undefined
   const all = Object.values(others).filter(
-    (value) => Array.isArray(value) && value.some(isAsBefore ? isObject : hasText),
+    (value) => Array.isArray(value) && value.some(usesLegacyRules ? isObject : hasText),
   )
   const rows = Array.isArray(data) ? data : all.length === 1 ? (all[0] as unknown[]) : Object.values(others)
   if (!rows.every(isObject) || !rows.some(hasText) || !records.allowsText(Object.keys(rows[0]))) return null
   // A conversation may have `text` in its messages or beside them. Only the log of a messenger is a table.
   const isLog = rows === fields.messages && !hasUsualRoles(rows)
-  if (!isAsBefore && !isLog && records.conversationIn(fields) !== null) return null
+  if (!usesLegacyRules && !isLog && records.conversationIn(fields) !== null) return null
   const texts = rows
     .map((row) => fieldOf(row, column) ?? '')
-    .map((text) => (isAsBefore ? text : unformatted(text)))
+    .map((text) => (usesLegacyRules ? text : unformatted(text)))
   if (!areTexts(texts)) return null
   for (const row of rows) records.beside(column, filledIn(row), 1, row)
   return texts
 }
 
-/** Telegram writes a text with links or bold words as a list of its parts. */
+/** Joins the parts into which Telegram splits a text with links or bold words. */
 function unformatted(text: unknown): unknown {
   const parts = Array.isArray(text) ? text.map((part) => (isObject(part) ? part.text : part)) : null
   return parts !== null && areTexts(parts) ? parts.join('') : text

@@ -15,7 +15,7 @@ import {
 import { systemFields, transcriptIn } from '../chat/transcript.js'
 import { isEmpty, quoted } from '../chat/values.js'
 import { dataError } from '../data-error.js'
-import { numberIn, structureIn } from './cells.js'
+import { numberIn, parseCell } from './cells.js'
 import {
   type Choice,
   choiceColumns,
@@ -39,7 +39,7 @@ export interface Layout {
   readonly missing?: string
   /** Whether it has a path or a template. */
   readonly isComputed?: boolean
-  /** Null if the row has another layout. @throws UnusableConversation, or UserError */
+  /** Reads one row; null if it has another layout. @throws UnusableConversation, or UserError */
   readonly read: (fields: Fields, features: Fields) => Row | null
 }
 
@@ -115,12 +115,16 @@ function namedLayout(names: readonly string[], named: ColumnPair, templates?: Te
       const found = conversationOfPair({ ...rest, ...values }, pair, true)
       if (found instanceof UnusableConversation) return found
       const absent = asked.filter(isAbsent).map(({ name }) => ({ what: quoted(name), why: 'not found' }))
-      return offering({ ...found, column, unused: [...(found.unused ?? []), ...absent] }, choices, options)
+      return appendChoices(
+        { ...found, column, unused: [...(found.unused ?? []), ...absent] },
+        choices,
+        options,
+      )
     },
   }
 }
 
-/** Choices are added if they are named or the answer looks like one of them. A template has the whole question. */
+/** The choice columns to append, if the user named them or the answer column suggests a quiz. Templates get none. */
 function choicesFor(
   names: readonly string[],
   prompts: readonly Selector[],
@@ -133,7 +137,7 @@ function choicesFor(
   return named.length === options.length || answer.columns.some(isQuizAnswer) ? options : []
 }
 
-/** Two columns `a` and `b` beside a number are more likely the operands of a calculation. */
+/** Reads a row's choices. Numeric columns `a` and `b` with a numeric answer are taken for operands instead. */
 function quizChoices(fields: Fields, options: readonly string[], answer: Selector): readonly Choice[] | null {
   const areOperands =
     options.length === 2 &&
@@ -143,7 +147,7 @@ function quizChoices(fields: Fields, options: readonly string[], answer: Selecto
 }
 
 function notFound({ name, columns: [column] }: Selector, fields: Fields): UnusableConversation {
-  const [inner] = [structureIn(fields[column])].flat()
+  const [inner] = [parseCell(fields[column])].flat()
   const has = isObject(inner) ? `the fields ${listOf(Object.keys(inner))}` : 'no fields'
   return new UnusableConversation(
     `there is no ${quoted(name)}`,
@@ -163,7 +167,7 @@ function answerIn(
   if (kind === 'template') return value
   if (choices === null) {
     // Extractive datasets list every span that their annotators accepted, and the first is the one to train on.
-    const spans = /^answers?$/i.test(column) ? structureIn(fields[column]) : null
+    const spans = /^answers?$/i.test(column) ? parseCell(fields[column]) : null
     if (valueAt([spans].flat()[0], 'answer_start') === undefined || value === undefined) return value
     return [kind === 'column' ? valueAt(spans, 'text') : value].flat()[0] ?? ''
   }
@@ -182,7 +186,7 @@ function answerIn(
 }
 
 /** Adds the choices to the last question. */
-function offering(
+function appendChoices(
   found: Conversation,
   choices: readonly Choice[] | null,
   options: readonly string[],
@@ -221,19 +225,19 @@ function usualLayout(names: readonly string[]): Layout {
         headed === null ? conversationIn(row, usualColumn) : conversationOfPair(row, headed, false)
       return found === null || found instanceof UnusableConversation
         ? found
-        : offering(found, choices, options)
+        : appendChoices(found, choices, options)
     },
   }
 }
 
 /** The message for an answer that consists of tool calls; null for any other. */
 function callsIn(answer: unknown): readonly Fields[] | null {
-  const calls = [structureIn(answer)].flat()
+  const calls = [parseCell(answer)].flat()
   const isCall = (one: unknown) => isObject(one) && 'name' in one && 'arguments' in one
   return calls.length > 0 && calls.every(isCall) ? [{ role: 'assistant', tool_calls: calls }] : null
 }
 
-/** A question may be a dialogue in one text that ends with `Assistant:`, which the answer continues after a space. */
+/** Splits a prompt that is a transcript ending in `Assistant:` into messages, and trims the answer that follows. */
 function openDialogue(fields: Fields, { prompts: [question], answer }: Pair): Fields {
   const [turns, reply] = [transcriptIn(fields[question]), fields[answer]]
   if (turns === null || !isEmpty(turns.at(-1)?.content) || typeof reply !== 'string') return {}
@@ -261,7 +265,7 @@ function dialogueLayout(names: readonly string[], known: readonly string[], list
   }
 }
 
-/** The earlier answers are part of the rejected dialogue too, so nobody preferred them. */
+/** Masks all answers but the last. The earlier ones are in the rejected dialogue too, so nobody preferred them. */
 function withLastAnswerOnly({ messages, unused = [], ...rest }: Conversation): Conversation {
   const earlier = messages.filter(({ role }) => role === 'assistant').slice(0, -1)
   return {

@@ -16,7 +16,7 @@ export const isMessageTree = (names: readonly string[]): boolean =>
 /** One message and its place in a tree. */
 interface TreeNode extends Conversation {
   readonly id: string
-  /** Null for the first message. */
+  /** The id of the message that this one replies to; null for the root. */
   readonly parent: string | null
   /** 0 for the best of the replies to a message. */
   readonly rank: number

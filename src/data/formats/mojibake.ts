@@ -38,7 +38,7 @@ const word = /[\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Script=Han
  * Unlikely in East Asian text: half-width letters, which are hardly used, and a single character inside a
  * Latin word.
  */
-const oddThere =
+const oddInEastAsian =
   /[\uff61-\uff9f\ufffd]|(?<=[A-Za-z])[\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Script=Hangul}](?=[a-z])/gu
 
 /** Share of frequent words above which more of them prove nothing further. */
@@ -46,7 +46,7 @@ const enoughWords = 0.2
 /** Weight of frequent words relative to letters that the language lacks. */
 const weightOfWords = 0.1
 /** Penalty, because two letters of another script often decode to one East Asian character. */
-const doubtOfEasternAsia = 0.03
+const eastAsianPenalty = 0.03
 
 export interface MojibakeScore {
   /** Share of the non-ASCII characters that appear where no word has them. */
@@ -60,8 +60,8 @@ export function mojibakeScore(text: string): MojibakeScore {
   const length = sum(characters.values())
   const shareOf = (pattern: RegExp) => (text.match(pattern)?.length ?? 0) / length
   const isOfEasternAsia = ofEasternAsia.test(text)
-  const share = shareOf(isOfEasternAsia ? oddThere : odd)
-  const doubt = isOfEasternAsia ? doubtOfEasternAsia : weightOfWords * shareOf(rare)
+  const share = shareOf(isOfEasternAsia ? oddInEastAsian : odd)
+  const doubt = isOfEasternAsia ? eastAsianPenalty : weightOfWords * shareOf(rare)
   const words = counted(text.toLowerCase().match(word) ?? [])
   return { odd: share, all: share + doubt + unlikeness(characters, length, words) }
 }
@@ -74,7 +74,7 @@ function unlikeness(
 ): number {
   const each = languages.map(({ doubt = 0 }) => doubt)
   for (const [letter, count] of characters)
-    if (!marks.test(letter)) for (const language of strangersTo(letter)) each[language] += count / length
+    if (!marks.test(letter)) for (const language of languagesLacking(letter)) each[language] += count / length
   const known = languages.map(() => 0)
   for (const [one, count] of words) for (const language of speakers.get(one) ?? []) known[language] += count
   const enough = enoughWords * Math.max(1, sum(words.values()))
@@ -84,7 +84,7 @@ function unlikeness(
 const strangers = new Map<string, readonly number[]>()
 
 /** Languages that lack a letter. */
-function strangersTo(letter: string): readonly number[] {
+function languagesLacking(letter: string): readonly number[] {
   const known = strangers.get(letter)
   if (known !== undefined) return known
   const small = letter.toLowerCase()

@@ -6,13 +6,13 @@ import type { ByteStream } from './bytes.js'
 
 type Counter = Pick<CorpusStats, 'dropNoise'>
 
-/** A stretch that has been examined. Without `what`, it is no noise, at least as far as the text goes. */
+/** A span of text that has been examined. `what` names the kind of noise, if the text so far shows any. */
 interface Stretch {
   readonly end: number
   readonly what?: string
 }
 
-/** Shorter ones are keys, hashes and examples, which belong to their sentences. */
+/** The minimum sizes of noise. Shorter matches are keys, hashes and examples, which belong to their sentences. */
 const least = { base64: 200, svg: 500, fields: 3 }
 
 // The patterns use only ASCII, so they find the same in characters and in bytes.
@@ -33,7 +33,7 @@ function at(pattern: RegExp, text: string, place: number): RegExpExecArray | nul
   return pattern.exec(text)
 }
 
-/** @param prefix that of a data URI, which leaves no doubt */
+/** Finds the end of a run of base64. @param prefix the header of a data URI, which marks it as noise for certain */
 function base64From(text: string, start: number, prefix = ''): Stretch {
   const begin = start + prefix.length
   let end = begin + at(run, text, begin)![0].length
@@ -52,7 +52,7 @@ function base64From(text: string, start: number, prefix = ''): Stretch {
   return { end, what: isNoise ? 'base64 block' : undefined }
 }
 
-/** Unlike numbers, genes, rules of dashes and long paths. */
+/** Whether a text mixes cases and digits like base64, unlike numbers, gene sequences, dashes and long paths. */
 const isMixed = (text: string): boolean =>
   /[g-z]/.test(text) && /\d/.test(text) && 5 * text.replace(/[^A-Z]/g, '').length >= text.length
 
@@ -133,7 +133,7 @@ const maxWindowBytes = 2 ** 24
 /** Enough to see how any noise begins. */
 const margin = 2 ** 12
 
-/** The windows depend only on the text, so that the result does not depend on how its pieces arrive. */
+/** Removes noise from a stream. Its windows depend only on the text, so the chunking does not affect the result. */
 export async function* streamWithoutNoise(bytes: ByteStream, count: Counter): ByteStream {
   let text = ''
   let window = windowBytes

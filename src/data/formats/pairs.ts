@@ -36,7 +36,7 @@ export function namedPair({ column, promptColumn, answerColumn }: DataLayout): C
   return { promptColumn, answerColumn }
 }
 
-/** A name with commas stands for several columns, unless one has that very name. */
+/** Splits a comma-separated list of columns, unless a column has exactly that name. */
 export const listed = (names: readonly string[], wanted: string): readonly string[] =>
   columnIn(names, wanted) === undefined ? wanted.split(',') : [wanted]
 
@@ -60,7 +60,7 @@ const labelNames =
 /** Texts that an answer may depend on. */
 const inputNames =
   /^(text|sentence|question|premise|hypothesis|context|passage|article|document|content|body|review|comment|message|description)[_ ]?[12ab]?$/i
-/** Alone, these are not what an answer responds to. */
+/** Columns that cannot be a prompt by themselves. */
 const otherNames = /^(system.*|rejected.*|user|images?|img|audio|video|.*(score|rating|count|path|url))$/i
 const metadataNames =
   /^(#|nr|no|url|link|title|name|author|source|date|time|year|lang|language|meta|metadata|file|filename|path|split)$/i
@@ -68,7 +68,7 @@ const metadataNames =
 const matching = (names: readonly string[], pattern: RegExp) =>
   names.filter((name) => pattern.test(name.trim()))
 
-/** Null unless the headings leave no doubt. */
+/** Finds the prompt and answer columns by their usual headings; null if they are missing or ambiguous. */
 export function usualPairIn(names: readonly string[]): Pair | null {
   const [prompts, answers] = [matching(names, promptNames), matching(names, answerNames)]
   if (prompts.length !== 1 || answers.length !== 1) return null
@@ -88,8 +88,8 @@ export function quizPairIn(names: readonly string[]): Pair | null {
 }
 
 /**
- * A guess to suggest, never to act on. Undefined unless the names tell which column is the answer and what it
- * depends on.
+ * Guesses the prompt and answer columns, only to suggest them to the user. Returns undefined unless the names show
+ * which column is the answer and what it depends on.
  *
  * @param read the column that is being read as plain text
  * @param nested the columns that hold lists or records
@@ -127,7 +127,7 @@ export const asOptions = (layout: DataLayout): string =>
     .map((text) => forShell(text))
     .join(' ')
 
-/** @param column what was given as the column of text, where people try two names */
+/** Suggests options for prompt and answer columns. @param column the text column, where users may try two names */
 export function pairRemedy(
   names: readonly string[],
   column = '',

@@ -5,7 +5,7 @@ import { type Fields, UnusableConversation } from '../chat/conversation.js'
 import { render, TemplateLimitExceeded } from '../chat/jinja/sandbox.js'
 import { isEmpty, quoted } from '../chat/values.js'
 import { dataError } from '../data-error.js'
-import { numberIn, structureIn } from './cells.js'
+import { numberIn, parseCell } from './cells.js'
 import { withClassNames } from './class-names.js'
 import { spelled } from './columns.js'
 import type { Selector } from './selectors.js'
@@ -26,7 +26,7 @@ interface Node {
 const builtIn = /^([tT]rue|[fF]alse|[nN]one|range|raise_exception|namespace|loop|caller)$/
 const listFilters = /^(join|first|last|length|list|sort|reverse|unique|map|selectattr|rejectattr|items)$/
 const example = "'Is it true that {{ claim }}?'"
-/** No template can spell the names that this module adds, so they hide nothing. */
+/** The name under which `checkExists` is called. It has spaces, so it cannot shadow a template's own variable. */
 const checkName = 'check that it exists'
 
 export class RecordTemplate {
@@ -168,7 +168,7 @@ function valueFor(use: Use, stored: unknown, feature: unknown): unknown {
   const named = withClassNames(stored, feature)
   if (use === 'number') return numberIn(stored) ?? stored
   if (use === 'condition') return typeof stored === 'string' && /^(0|false)$/i.test(stored) ? false : stored
-  return use === 'structure' ? structureIn(named) : named
+  return use === 'structure' ? parseCell(named) : named
 }
 
 /** Lets `\n` stand for a line break, which is hard to type in a shell, and keeps a misspelled field from vanishing. */

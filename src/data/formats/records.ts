@@ -16,7 +16,7 @@ import { isBookkeeping, isEmpty, plainRow, quoted } from '../chat/values.js'
 import type { CorpusStats } from '../corpus-stats.js'
 import { MissingColumn } from '../data-error.js'
 import { currentReaderVersion, type ReaderVersion, readerOf } from '../reader-versions.js'
-import { structureIn } from './cells.js'
+import { parseCell } from './cells.js'
 import { featuresIn } from './class-names.js'
 import { columnIn, listOf, usualColumn } from './columns.js'
 import type { Row } from './document.js'
@@ -39,8 +39,8 @@ export interface RecordsOptions {
 }
 
 export class Records {
-  /** Whether it reads by rules before the third, which know fewer forms. */
-  readonly isAsBefore: boolean
+  /** Whether the reader version is below 3. Those versions recognise fewer forms of conversation. */
+  readonly usesLegacyRules: boolean
   readonly pair: ColumnPair | undefined
   readonly #knowsHeadings: boolean
   readonly onColumn: (name: string) => void
@@ -58,7 +58,7 @@ export class Records {
     readonly column: string,
     { rules = currentReaderVersion, pair, templates, found, onColumn = () => {} }: RecordsOptions = {},
   ) {
-    this.isAsBefore = !readerOf(rules).keepsConversationsApart
+    this.usesLegacyRules = !readerOf(rules).keepsConversationsApart
     this.pair = pair
     this.#knowsHeadings = readerOf(rules).knowsHeadings && column === usualColumn
     this.onColumn = onColumn
@@ -78,7 +78,7 @@ export class Records {
     this.#features = featuresIn(metadata)
   }
 
-  /** Null for a reader that takes the columns as they are. */
+  /** The layout for these columns; null if the reader version predates layouts. */
   #layoutFor(names: readonly string[]): Layout | null {
     if (!readerOf(this.#rules).knowsLayouts) return null
     const key = names.join('\0')
@@ -157,7 +157,7 @@ export class Records {
   #nestedIn(example: Fields): readonly string[] {
     return [
       ...this.#nested,
-      ...filledIn(example).filter((name) => typeof structureIn(example[name]) === 'object'),
+      ...filledIn(example).filter((name) => typeof parseCell(example[name]) === 'object'),
     ]
   }
 
@@ -168,18 +168,18 @@ export class Records {
     const pair = this.#pairIn(names)
     if (pair !== null) return pairColumns(names, pair, this.pair !== undefined)
     if (this.pair !== undefined) return []
-    return (this.isAsBefore ? before.chatColumns : chatColumns)(names, this.column)
+    return (this.usesLegacyRules ? before.chatColumns : chatColumns)(names, this.column)
   }
 
   /** The columns to read if one has text: a requested one may turn out to hold messages, which need the others. */
   textColumns(name: string, names: readonly string[]): readonly string[] {
-    if (this.isAsBefore || this.column === usualColumn) return [name]
+    if (this.usesLegacyRules || this.column === usualColumn) return [name]
     return [...new Set([name, ...chatColumns(names, this.column, false)])]
   }
 
-  /** Null if there is none. A path or a template for the column may give a text instead. */
+  /** The conversation in a record, or null. If the column is a path or a template, it may be a text instead. */
   conversationIn(fields: Fields): Row | null {
-    if (this.isAsBefore) return before.conversationIn(fields, this.column)
+    if (this.usesLegacyRules) return before.conversationIn(fields, this.column)
     const layout = this.#layoutFor(Object.keys(fields))
     if (layout === null) return conversationIn(fields, this.column, this.#rules)
     const row = orUnusable(() => layout.read(layout.isComputed ? plainRow(fields) : fields, this.#features))
@@ -199,7 +199,7 @@ export class Records {
    * @param unread the other columns of the table, if they are not among the fields
    */
   chatRow(fields: Fields, unread: readonly string[] = []): Row {
-    if (this.isAsBefore) return this.conversationIn(fields) ?? ''
+    if (this.usesLegacyRules) return this.conversationIn(fields) ?? ''
     const row = plainRow(fields)
     if (Object.values(row).every(isEmpty)) return ''
     const found = this.pairIn(row) ?? this.conversationIn(row)
@@ -222,7 +222,7 @@ export class Records {
   textRow(text: string, name: string, fields: Fields, unread: readonly string[] = []): Row {
     // A requested column may have lists of messages, as text or as Parquet's JSON.
     const isList = /^\s*\[\s*\{/.test(text) || Array.isArray(fields[name])
-    const isRequested = !this.isAsBefore && this.column !== usualColumn
+    const isRequested = !this.usesLegacyRules && this.column !== usualColumn
     if (isList && isRequested && this.conversationIn(plainRow(fields)) !== null)
       return this.chatRow(fields, unread)
     if (text.trim() !== '') this.beside(name, [...filledIn(fields), ...unread], 1, fields)

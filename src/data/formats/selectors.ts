@@ -1,7 +1,7 @@
 // What a column option selects from a record: a column, a path into one, or a template over several.
 import { isObject } from '../../base/records.js'
 import type { Fields } from '../chat/conversation.js'
-import { structureIn } from './cells.js'
+import { parseCell } from './cells.js'
 import { featureAt, withClassNames } from './class-names.js'
 import { fieldOf, spelled } from './columns.js'
 
@@ -19,7 +19,7 @@ export interface Selector {
 /** Parsed templates by their source. */
 export type Templates = ReadonlyMap<string, { selector(names: readonly string[]): Selector }>
 
-/** A column of that very name comes first, even if the name has dots or braces. */
+/** Parses a column option. An existing column of that name takes precedence, even if it has dots or braces. */
 export function selectorOf(names: readonly string[], wanted: string, templates?: Templates): Selector {
   const column = spelled(names, wanted)
   if (column !== undefined) return pathSelector(column, column, [])
@@ -43,7 +43,7 @@ const pathSelector = (name: string, column: string, keys: readonly string[]): Se
 
 /** In a list, a number selects an element, and a name selects that field of every element. */
 export function valueAt(value: unknown, key: string): unknown {
-  const inner = structureIn(value)
+  const inner = parseCell(value)
   if (!Array.isArray(inner)) return isObject(inner) ? fieldOf(inner, key) : undefined
   if (/^-?\d+$/.test(key)) return inner.at(Number(key))
   const found = inner.map((one) => valueAt(one, key)).filter((one) => one !== undefined)

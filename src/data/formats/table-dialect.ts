@@ -42,8 +42,8 @@ interface Fit {
 }
 
 /**
- * If quotes are ordinary characters, none should enclose a whole cell or open one that continues on the next
- * line.
+ * Whether quotes enclose a cell, or open one that continues on the next line. Either shows that quotes are not ordinary
+ * characters in this table.
  */
 const isQuoted = (cell: string): boolean => /^"([^"]|"")*"?$/.test(cell)
 

@@ -57,7 +57,7 @@ class Table {
   /** Whether each separator is followed by a space that does not belong to the cell. */
   readonly #isSpaced: boolean
 
-  /** Null if the row does not contain the column's name. */
+  /** Opens a table with this row as its header; null if it names no text or conversation columns. */
   static named(file: DataFile, row: Row, form: TableDialect, records: Records): Table | null {
     const place = records.textColumn(row)
     if (place === undefined && records.chatColumns(row).length === 0) return null
@@ -72,7 +72,7 @@ class Table {
     private readonly place: number | null,
   ) {
     const names = row.map((name) => name.trim())
-    this.#names = records.isAsBefore ? names : names.map(distinctName)
+    this.#names = records.usesLegacyRules ? names : names.map(distinctName)
     this.name = place === null ? null : this.#names[place]
     this.#isSpaced = row.length > 1 && row.slice(1).every((name) => name.startsWith(' '))
   }
@@ -99,7 +99,7 @@ class Table {
   textOf(row: Row): Text {
     const { records, place } = this
     const cells =
-      this.#isSpaced && place === null && !records.isAsBefore
+      this.#isSpaced && place === null && !records.usesLegacyRules
         ? row.map((cell) => withoutSpace(this.file, cell))
         : row
     const fields = Object.fromEntries(this.#names.map((name, i) => [name, cells[i] ?? '']))

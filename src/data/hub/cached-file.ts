@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import type { DataFile } from '../data-file.js'
 import { writeToCache } from './cache.js'
 
-/** An interruption loses only the blocks that are on their way. */
+/** The unit of downloading and caching. An interruption loses only the blocks in flight. */
 export const blockBytes = 8 * 2 ** 20
 
-/** While one block waits for its first byte, the others keep the connection busy. */
+/** Concurrent downloads. While one waits for its first byte, the others keep the connection busy. */
 const blocksAtOnce = 4
 
 /** Reads a whole file in order, several blocks at a time. */

@@ -59,7 +59,7 @@ export async function contentsOf(
   return commit
 }
 
-/** Null if the commit has not been listed on this machine. */
+/** Reads a commit's file list from the cache; null if it is not there. */
 export async function cachedContents(
   repository: Repository,
   revision: string,

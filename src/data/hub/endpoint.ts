@@ -60,7 +60,7 @@ export const cachesOf = (env: NodeJS.ProcessEnv): Caches => ({
   huggingFaceCache: huggingFaceCache(env),
 })
 
-/** A login that has expired must not lock its user out of what is public. */
+/** Retries without the token after a 401, so that an expired login does not block access to public files. */
 const orAnonymously =
   (ask: typeof fetch): typeof fetch =>
   async (input, init) => {
@@ -116,7 +116,7 @@ export function checkOnline(what: string, { isOffline }: HubEndpoint): void {
 
 export const LOG_IN = 'log in with `hf auth login`, or set HF_TOKEN to an access token'
 
-/** The contents of a gated repository can be listed without access to its files. */
+/** The error for a gated repository, whose files can be listed but not downloaded without access. */
 export const gated = (repository: Repository, place: HubEndpoint, cause?: HubApiError): UserError =>
   dataError(
     `${repository.name} is only available to users who have accepted its conditions${place.token === undefined ? '' : ', and your access token does not show that you have'}`,

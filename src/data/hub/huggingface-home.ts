@@ -6,12 +6,12 @@ import { join } from 'node:path'
 import { userCache } from '../../base/node/user-cache.js'
 import type { Repository } from './reference.js'
 
-/** Their switches take these values, in any case. */
+/** Parses a boolean environment variable as Hugging Face's libraries do. */
 export const isEnabled = (value = ''): boolean => /^(1|on|yes|true)$/i.test(value)
 
 export { userCache }
 
-/** They expand `~` and variables themselves, as paths from an `.env` file never pass a shell. */
+/** Expands `~` and variables as Hugging Face's libraries do, since paths from an `.env` file never pass a shell. */
 const expanded = (path: string, env: NodeJS.ProcessEnv): string =>
   path
     .replace(/^~(?=$|[/\\])/, () => homedir())
@@ -22,7 +22,7 @@ const theirHome = (env: NodeJS.ProcessEnv): string => env.HF_HOME || join(userCa
 export const huggingFaceCache = (env: NodeJS.ProcessEnv): string =>
   expanded(env.HF_HUB_CACHE || env.HUGGINGFACE_HUB_CACHE || join(theirHome(env), 'hub'), env)
 
-/** Undefined if nobody is logged in. A token that is of no use is no error, because most models need none. */
+/** Reads the token of `hf auth login`, if any. An unusable one only causes a warning, as most models need none. */
 export async function loginToken(
   env: NodeJS.ProcessEnv,
   warn: (message: string) => void,
@@ -40,6 +40,6 @@ export async function loginToken(
   return undefined
 }
 
-/** It has `refs/BRANCH` with a commit, `snapshots/COMMIT/PATH`, and `blobs/HASH` that the snapshots link to. */
+/** A repository's folder in Hugging Face's cache, with `refs/BRANCH`, `snapshots/COMMIT/PATH` and `blobs/HASH`. */
 export const huggingFaceFolder = (cache: string, { type, name }: Pick<Repository, 'type' | 'name'>): string =>
   join(cache, `${type}s--${name.replace('/', '--')}`)

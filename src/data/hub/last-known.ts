@@ -62,7 +62,7 @@ async function knownCommits(repository: Repository, place: HubEndpoint): Promise
   )
 }
 
-/** Earlier versions of skein kept commits without the names of their branches. */
+/** The commits that earlier versions of skein cached without their branch names, the latest first. */
 async function unnamedCommits(repository: Repository, place: HubEndpoint): Promise<readonly string[]> {
   const namesIn = (folder: string) => readdir(folder).catch((): string[] => [])
   if (repository.revision !== null || (await namesIn(refsOf(repository, place))).length > 0) return []
@@ -71,7 +71,7 @@ async function unnamedCommits(repository: Repository, place: HubEndpoint): Promi
   return (await latestFirst([...commits].map((commit) => listingOf(repository, commit, place)))).map(commitIn)
 }
 
-/** Those that exist. */
+/** Sorts paths by modification time, the latest first, and drops those that do not exist. */
 async function latestFirst(paths: readonly string[]): Promise<readonly string[]> {
   const found = await Promise.all(paths.map((path) => stat(path).catch(() => null)))
   return paths

@@ -102,7 +102,7 @@ export async function fetchConfig(repository: Repository, place: HubEndpoint): P
   return textOf({ bytes: file.bytes, read: rangesOf(file, { ...repository, revision }, place) })
 }
 
-/** Real ones have a few thousand. */
+/** The most that is read of a config.json. Real ones have a few thousand bytes. */
 const maxConfigBytes = 2 ** 20
 
 const textOf = async ({ bytes, read }: Pick<DataFile, 'bytes' | 'read'>): Promise<string> =>
@@ -116,7 +116,7 @@ async function download(
   accept?: HubListener['accept'],
 ): Promise<void> {
   const copies = new Map<ListedFile, string | null>()
-  for (const file of listed) copies.set(file, await theirCopy(model, file, place))
+  for (const file of listed) copies.set(file, await huggingFaceCopy(model, file, place))
   const blocksOf = (file: ListedFile) => join(place.cache, file.id)
   const open = async (file: ListedFile, had = (_: number) => {}): Promise<DataFile> => {
     const [name, copy] = [file.path, copies.get(file)]
@@ -182,10 +182,10 @@ export function fetchedFrom(folder: string, place: Caches): string | null {
   return revision === undefined ? null : `hf://${owner}/${name}@${revision}`
 }
 
-/** The path of an intact copy in their cache, which may belong to another commit; null if there is none. */
-async function theirCopy(model: Pinned, file: ListedFile, place: Caches): Promise<string | null> {
+/** The path of an intact copy in Hugging Face's cache, possibly from another commit; null if there is none. */
+async function huggingFaceCopy(model: Pinned, file: ListedFile, place: Caches): Promise<string | null> {
   const blob = join(huggingFaceFolder(place.huggingFaceCache, model), 'blobs', file.id)
-  // Where they cannot make links, as on Windows, the snapshots hold the files themselves.
+  // Where links are unavailable, as on Windows, the snapshots hold the files themselves.
   for (const path of [blob, join(snapshotOf(model, place), file.path)]) {
     const copy = await localFile(path).catch(() => null)
     if (copy?.bytes === file.bytes && (await isIntact(copy, file).catch(() => false))) return path

@@ -17,7 +17,7 @@ import {
 import type { ListedFile } from './listed-file.js'
 import type { Repository } from './reference.js'
 
-/** Per range; the waits add up to four seconds. */
+/** Attempts per range. The waits between them add up to four seconds. */
 const TRIES = 5
 
 /** @param repository must name a commit as its revision */
@@ -52,14 +52,14 @@ export function rangesOf(
         file = null
         if (isFinal(error)) throw error
         if (tries < TRIES && !isRefusal(error)) await setTimeout(place.pauseMs * 2 ** (tries - 1))
-        else if (isOfHub(error, place)) throw gated({ type, name, revision }, place, error)
+        else if (isDeniedByHub(error, place)) throw gated({ type, name, revision }, place, error)
         else throw interrupted(`${name}/${path}`, start, bytes, error)
       }
   }
 }
 
 /** Whether the hub itself denied access, and not a server that it redirects to. */
-const isOfHub = (error: unknown, { endpoint }: HubEndpoint): error is HubApiError =>
+const isDeniedByHub = (error: unknown, { endpoint }: HubEndpoint): error is HubApiError =>
   isRefusal(error) && [401, 403].includes(error.statusCode) && error.url.startsWith(endpoint)
 
 const interrupted = (name: string, at: number, bytes: number, cause: unknown): UserError =>

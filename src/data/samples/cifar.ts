@@ -10,7 +10,7 @@ const PLANE = SIDE * SIDE
 const RECORD = 1 + CHANNELS * PLANE
 const CLASSES = 10
 
-/** Null if the folder contains no such files. */
+/** Reads CIFAR-10 from a folder; null if it has none of the batch files. */
 export async function cifar(folder: string, read: ReadFiles): Promise<SampleParts | null> {
   const batches = await read(/^data_batch_\d+\.bin$/)
   const tests = await read(/^test_batch\.bin$/)

@@ -14,7 +14,7 @@ interface Part {
   readonly set: SampleSet
 }
 
-/** Null if the folder contains no such files. */
+/** Reads the images and labels in a folder; null if it has no idx training files. */
 export async function idxImages(folder: string, read: ReadFiles): Promise<SampleParts | null> {
   const train = await partOf(folder, 'train', read)
   if (train === null) return null

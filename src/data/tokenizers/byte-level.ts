@@ -27,7 +27,7 @@ const bytesByCharacter = new Map(characters.map((character, byte) => [character,
 export const toByteLevelText = (token: TokenBytes): string =>
   Array.from(token, (byte) => characters[byte]).join('')
 
-/** Null if the text contains other characters. */
+/** Decodes a token from the byte-level alphabet; null if it has characters outside that alphabet. */
 export function bytesOf(text: string): number[] | null {
   const bytes = Array.from(text, (character) => bytesByCharacter.get(character) ?? -1)
   return bytes.includes(-1) ? null : bytes

@@ -96,7 +96,7 @@ const bytesOfKey = (key: string): number[] => Array.from(key, (character) => cha
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
-/** Null if the bytes are not valid UTF-8 by themselves. */
+/** Decodes a token's bytes; null if they are not valid UTF-8 by themselves. */
 function textOf(token: TokenBytes): string | null {
   try {
     return utf8.decode(Uint8Array.from(token))

@@ -31,7 +31,7 @@ const rankedSchema = z.object({
   }),
 })
 
-/** Null if ranks would give different ids. */
+/** Extracts the ranked vocabulary from a tokenizer.json; null if encoding by ranks would give different ids. */
 export function rankedVocabulary(json: object): RankedVocabulary | null {
   // Most files differ in their settings, which take far less time to check than the vocabulary.
   if (!rankedSchema.omit({ model: true }).safeParse(json).success) return null

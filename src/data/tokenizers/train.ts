@@ -76,7 +76,7 @@ class Pairs {
     this.#queue = new TinyQueue(candidates, (a, b) => b.count - a.count || a.pair - b.pair)
   }
 
-  /** Null if no pair occurs twice. */
+  /** Takes the most frequent pair from the queue; null if no pair occurs twice. */
   mostFrequent(): Pair | null {
     for (let next = this.#queue.pop(); next !== undefined; next = this.#queue.pop()) {
       const count = this.#counts.get(next.pair) ?? 0
@@ -114,7 +114,7 @@ class Pairs {
 const isOf = (pair: Pair, token: number): boolean =>
   Math.floor(pair / 2 ** 16) === token || pair % 2 ** 16 === token
 
-/** From left to right, in place. */
+/** Replaces each occurrence of a pair with a token, from left to right and in place. */
 function replace(tokens: number[], pair: Pair, token: number): void {
   let length = 0
   for (let i = 0; i < tokens.length; i++) {

@@ -10,7 +10,7 @@ export class TemplateLimitExceeded extends Error {}
 /** The template has called `raise_exception`. */
 export class TemplateRejection extends Error {}
 
-/** As in Python's Jinja sandbox. */
+/** The maximum length of a `range`, as in Python's Jinja sandbox. */
 const longestRange = 100_000
 const deepest = 64
 /** Sizes are in characters; an element of a list or mapping counts as this many. */
@@ -22,7 +22,7 @@ const sizePerStep = 64
 const limitsFor = (size: number) => ({
   steps: Math.min(100_000 + 50 * size, 10_000_000),
   size: 2_000_000 + 8 * size,
-  /** For estimates of a size, which are far too high for ordinary arguments. */
+  /** The limit on estimated sizes. It is generous, because estimates are far too high for ordinary arguments. */
   estimate: 64_000_000 + 64 * size,
 })
 
@@ -36,7 +36,7 @@ export function render(
   return new BoundedInterpreter(environment, given).evaluate({ ...parsed }, environment).value as string
 }
 
-/** The library's own are not exported, and its `range` has no limit. */
+/** The globals of a template. The library does not export its own, and its `range` has no limit. */
 const globals = {
   ...{ true: true, false: false, none: null, True: true, False: false, None: null },
   raise_exception: (message: string) => {
@@ -58,7 +58,7 @@ for (const [name, value] of Object.entries(globals)) globalScope.set(name, value
 
 type Arguments = readonly [positional: readonly Value[], named: ReadonlyMap<string, Value>]
 
-/** The library declares all but the first as private; the tests fail if a new version no longer calls one. */
+/** The interpreter's methods that we use. All but `evaluate` are private; tests fail if one is no longer called. */
 declare class Hooks {
   constructor(environment: Environment)
   evaluate(node: Node | undefined, environment: Environment): Value

@@ -8,7 +8,7 @@ export interface Value {
 
 export const toValue = (plain: unknown): Value => new Environment().set('value', plain) as Value
 
-/** Keeps the types of the items, which plain numbers would lose. */
+/** Makes a Jinja list whose items keep their types, which a conversion to plain numbers would lose. */
 export const toList = (items: readonly Value[]): Value => Object.assign(toValue([]), { value: items })
 
 /** What a loop over the value gets. */

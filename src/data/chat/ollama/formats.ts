@@ -109,7 +109,7 @@ const spaced = jsonStyle('spaced', {})
 export const python = jsonStyle('python', { isPython: true })
 const bare = jsonStyle('bare', { isBare: true })
 
-/** For a tool in the list of tools. */
+/** The JSON styles in which a template may list a tool. */
 export const jsonFormats: readonly Format[] = [
   spaced,
   python,
@@ -119,7 +119,7 @@ export const jsonFormats: readonly Format[] = [
 
 const SPACES = ' \n\t\r'
 
-/** For the text of a message. The first leaves it as it is. */
+/** The ways in which a template may transform a message's text. The first leaves it unchanged. */
 export const textFormats: readonly Format[] = [
   { go: (text) => `{{ ${text} }}`, write: (text) => text },
   trimming('trim', SPACES, SPACES),

@@ -25,7 +25,7 @@ export interface Conditions {
   readonly hasTools?: boolean
   /** Whether the request has turned thinking off. */
   readonly skipsThinking?: boolean
-  /** The others are about the item after the gap. This one holds from the last question on. */
+  /** Whether the item after the gap is the last question or follows it. The next fields describe that item too. */
   readonly isInLastTurn?: boolean
   readonly isLast?: boolean
   readonly hasReasoning?: boolean
@@ -69,7 +69,7 @@ const continuingTurn: typeof leadingTo = {
   call: ['tool'],
 }
 
-/** A call joins the answer or the call before it. */
+/** Builds the messages of a probe. A tool call is added to the assistant message before it, if there is one. */
 function messagesOf(kinds: readonly Kind[], reasonedAt = -1): Message[] {
   const messages: Message[] = []
   for (const [at, role] of kinds.entries()) {
@@ -99,7 +99,7 @@ function messagesOf(kinds: readonly Kind[], reasonedAt = -1): Message[] {
   return messages
 }
 
-/** Undefined unless both parts occur, in this order. Without `last`, all that follows `first`. */
+/** The text between `first` and `last` (by default, the end); undefined unless both occur in this order. */
 function between(text: string, first: string, last?: string): string | undefined {
   const from = text.indexOf(first)
   const to = last === undefined ? text.length : text.indexOf(last, from + first.length)
@@ -113,7 +113,7 @@ export class PromptLayout {
   readonly knowsTools: boolean
   /** How it lists tools; undefined if it does not, or if Ollama cannot use them. */
   readonly tools?: { readonly format: Format; readonly separator: string; readonly probe: string }
-  /** Undefined for a template that expects calls within the text of answers. */
+  /** How the template writes tool calls; undefined if it expects them within the text of answers. */
   readonly call?: CallFormat
   /** How Ollama recognizes calls: by the name of its parser, or as JSON after a tag, which may be empty. */
   readonly parsing?: { readonly parser?: string; readonly tag?: string }
@@ -156,7 +156,7 @@ export class PromptLayout {
     return kinds.slice(1).every((next, i) => this.#probeGap(kinds[i], next, {}) !== undefined)
   }
 
-  /** Where the template rejects a conversation, this is the gap of the closest one that it accepts, or else empty. */
+  /** The text between two items. If the template rejects the probe, conditions are dropped; empty if all fail. */
   gap(before: Kind, next: Kind, given: Conditions): string {
     const conditions = {
       ...given,
@@ -209,7 +209,7 @@ export class PromptLayout {
     )
   }
 
-  /** Empty if the template rejects the messages. */
+  /** Renders and caches a prompt; empty if the template rejects the messages. */
   #prompt(
     messages: readonly Message[],
     { hasSystem, hasTools, skipsThinking }: Conditions,
