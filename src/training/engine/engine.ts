@@ -27,13 +27,13 @@ export interface Engine {
   readonly advice?: string
   /** GPUs that divide the rows of a batch, if there can be several. */
   readonly ranks?: number
-  /** The memory of the ways in which it can train, the fastest first. */
+  /** The memory footprint of each way in which it can train, the fastest first. */
   footprints?(): Promise<readonly Footprint[]>
-  /** The most that it has taken from its GPU; null if unknown. */
+  /** Its peak use of GPU memory; null if unknown. */
   peakBytes?(): Promise<number | null>
   /** Frees what it has on its GPU, once all sessions have ended. The next session uploads it again. */
   release?(): Promise<void>
-  /** A way to stay on its device after this error; null if there is none. */
+  /** Tries to recover from this error on the same device; null if it cannot. */
   recover?(error: Error): Promise<Recovery | null>
   /** Free memory of its device in bytes, null if unknown. If undefined, the system's figure applies. */
   readonly free?: number | null

@@ -95,9 +95,9 @@ export class LocalTrainer {
   readonly #data: DataLoader
   readonly #pace: Pace
   readonly #state: TrainingState
-  /** Not shared, because ONNX Runtime does not accept that. */
+  /** The buffer for the parameters in inference. ONNX Runtime does not accept shared memory for it. */
   readonly #evaluated = new Room((length) => new Float32Array(length))
-  /** Null until the base has written them. */
+  /** The conversations to replay; null until they have been prepared. */
   #replayed: readonly ReplaySample[] | null = null
 
   constructor(
@@ -131,7 +131,7 @@ export class LocalTrainer {
     )
   }
 
-  /** The optimizer's state moves to main memory until the next round. No other call may be running. */
+  /** Frees the GPU, and keeps the optimizer state in main memory until the next round. No other call may be running. */
   releaseGpu(): Promise<void> {
     return this.engine.release(() => this.#state.leaveEngine())
   }

@@ -25,7 +25,7 @@ export class Room {
 
   constructor(private readonly allocate: (length: number) => Float32Array) {}
 
-  /** An array is returned as it is. */
+  /** Reads a handle into this memory. An array is returned unchanged. */
   async of(vector: Vector): Promise<Float32Array> {
     if (!isHandle(vector)) return vector
     this.#values ??= this.allocate(vector.length)
@@ -38,7 +38,7 @@ const shared = (length: number): Float32Array =>
   new Float32Array(new SharedArrayBuffer(length * Float32Array.BYTES_PER_ELEMENT))
 
 export class TrainingState {
-  /** In shared memory, which takes no room until it is written. Unused while a session lasts. */
+  /** A copy of the optimizer state, unused while a session holds it. Its shared memory costs nothing until written. */
   readonly #copy: { readonly m: Float32Array; readonly v: Float32Array; updates: number }
   #lasting: {
     readonly engine: Engine

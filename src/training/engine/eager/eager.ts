@@ -176,7 +176,7 @@ async function copyOut(tensor: tf.Tensor): Promise<Float32Array> {
   return Float32Array.from(await tensor.data<'float32'>())
 }
 
-/** Frees the tensor. */
+/** Reads a tensor's values and frees it. */
 async function readAll(tensor: tf.Tensor): Promise<number[]> {
   const values = [...(await tensor.data())]
   tensor.dispose()

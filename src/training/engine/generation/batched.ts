@@ -10,9 +10,9 @@ import { releasableMemory, renamed, resized, slotBytesOf } from './lane-cache.js
 import { UNSEEN } from './lanes.js'
 import { TextMemory } from './text-reader.js'
 
-/** Larger passes would hardly be faster per token. */
+/** The maximum number of tokens in a forward pass. Larger passes would hardly be faster per token. */
 const maxRows = { prefill: 256, decoding: 64 }
-/** A text that is this many times as long as the median would make every lane too large, so it waits for its like. */
+/** Texts longer than this multiple of the median wait for a later batch, as they would enlarge every lane. */
 const OUTLIER = 4
 
 export interface BatchModel extends Pick<TextModel, 'context' | 'memory'> {
@@ -51,7 +51,7 @@ export const greedyContinuation = (
 interface PromptToken {
   readonly token: number
   readonly place: number
-  /** Null for the common start. */
+  /** The token's lane; null if it belongs to the common prefix. */
   readonly lane: number | null
 }
 

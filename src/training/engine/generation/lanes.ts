@@ -3,7 +3,7 @@
 import type { BaseSession, Engine } from '../engine.js'
 
 export const LANES = 32
-/** More would hardly be faster. */
+/** The maximum number of texts read at once. More would hardly be faster. */
 const MAX_LANES = 128
 /** A distance beyond every context. */
 export const UNSEEN = 1e9

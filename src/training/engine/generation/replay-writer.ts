@@ -7,9 +7,9 @@ import type { Engine } from '../engine.js'
 import { Lanes, laneCount, type Prediction } from './lanes.js'
 import { sample } from './sampling.js'
 
-/** A fine-tune spreads most to questions that are worded like its own, so this share of them begins alike. */
-const ALIKE = 0.75
-/** An opening that so many different questions share is a wording, and does not name a subject yet. */
+/** The share of questions that begin like one in the dataset. A fine-tune affects similar wordings the most. */
+const SIMILAR_SHARE = 0.75
+/** A prefix counts as general wording, without a subject, if at least this many different questions share it. */
 const COMMON = 4
 /** Tokens are drawn among those whose logit is within this of the largest (min-p sampling). */
 const LOGIT_RANGE = 4
@@ -77,7 +77,7 @@ function openingsOf(questions: readonly (readonly number[])[]): (readonly number
 class Draft {
   readonly question: number[] = []
   isOver = false
-  /** Only those of the answer are targets. */
+  /** The tokens so far. Only the answer's are targets; the others are stored as -1 - id. */
   readonly #tokens: number[]
   readonly #means: Float32Array[] = []
   /** Tokens that come next, whatever the base predicts. */
@@ -91,7 +91,7 @@ class Draft {
   ) {
     this.#tokens = script.start.map((id) => -1 - id)
     this.#isAsking = script.chat !== undefined
-    if (openings.length > 0 && uniform() < ALIKE)
+    if (openings.length > 0 && uniform() < SIMILAR_SHARE)
       this.#given = [...openings[Math.floor(uniform() * openings.length)]]
   }
 
@@ -123,7 +123,7 @@ class Draft {
       return token
     }
     this.#isAsking = false
-    // Holding the model to the base's first word would keep it from giving a learned answer to a question in new words.
+    // Forces the first word. Training on the base's own would suppress learned answers to reworded questions.
     const first = Math.floor(this.uniform() * firstWords.length)
     this.#given = [...toAnswer, ...firstWords.slice(first, first + 1)]
     return undefined

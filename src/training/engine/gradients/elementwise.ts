@@ -5,13 +5,13 @@ import { alias, all, type Gradient, none, unbroadcast, where } from './gradient.
 const { SELU_SCALE, SELU_SCALEALPHA } = tf.backend_util
 
 /** Gradient for one input, from the derivative as a function of the input. */
-const sloped = (slope: (x: tf.Tensor) => tf.Tensor): Gradient => ({
+const fromInput = (slope: (x: tf.Tensor) => tf.Tensor): Gradient => ({
   inputsToSave: ['x'],
   of: (dy, [x]) => ({ x: () => tf.mul(dy, slope(x)) }),
 })
 
 /** Gradient for one input, from the derivative as a function of the output. */
-const slopedBy = (slope: (y: tf.Tensor) => tf.Tensor): Gradient => ({
+const fromOutput = (slope: (y: tf.Tensor) => tf.Tensor): Gradient => ({
   outputsToSave: [true],
   of: (dy, [y]) => ({ x: () => tf.mul(dy, slope(y)) }),
 })
@@ -38,19 +38,19 @@ const flatOfTwo: Gradient = {
 
 export const elementwiseGradients: Readonly<Record<string, Gradient>> = {
   Neg: { of: (dy) => ({ x: () => tf.neg(dy) }) },
-  Abs: sloped(tf.sign),
+  Abs: fromInput(tf.sign),
   Sqrt: { outputsToSave: [true], of: (dy, [y]) => ({ x: () => tf.div(dy, tf.mul(y, 2)) }) },
-  Reciprocal: slopedBy((y) => tf.neg(tf.square(y))),
-  Erf: sloped((x) => tf.mul(2 / Math.sqrt(Math.PI), tf.exp(tf.neg(tf.square(x))))),
-  Expm1: slopedBy((y) => tf.add(y, 1)),
-  Log1p: sloped((x) => tf.reciprocal(tf.add(x, 1))),
+  Reciprocal: fromOutput((y) => tf.neg(tf.square(y))),
+  Erf: fromInput((x) => tf.mul(2 / Math.sqrt(Math.PI), tf.exp(tf.neg(tf.square(x))))),
+  Expm1: fromOutput((y) => tf.add(y, 1)),
+  Log1p: fromInput((x) => tf.reciprocal(tf.add(x, 1))),
 
-  Sin: sloped(tf.cos),
-  Cos: sloped((x) => tf.neg(tf.sin(x))),
-  Tan: slopedBy((y) => tf.add(tf.square(y), 1)),
-  Asin: sloped((x) => tf.rsqrt(tf.sub(1, tf.square(x)))),
-  Acos: sloped((x) => tf.neg(tf.rsqrt(tf.sub(1, tf.square(x))))),
-  Atan: sloped((x) => tf.reciprocal(tf.add(tf.square(x), 1))),
+  Sin: fromInput(tf.cos),
+  Cos: fromInput((x) => tf.neg(tf.sin(x))),
+  Tan: fromOutput((y) => tf.add(tf.square(y), 1)),
+  Asin: fromInput((x) => tf.rsqrt(tf.sub(1, tf.square(x)))),
+  Acos: fromInput((x) => tf.neg(tf.rsqrt(tf.sub(1, tf.square(x))))),
+  Atan: fromInput((x) => tf.reciprocal(tf.add(tf.square(x), 1))),
   Atan2: {
     inputsToSave: ['a', 'b'],
     of: (dy, [a, b]) => {
@@ -58,12 +58,12 @@ export const elementwiseGradients: Readonly<Record<string, Gradient>> = {
       return { a: () => unbroadcast(part(b), a.shape), b: () => unbroadcast(tf.neg(part(a)), b.shape) }
     },
   },
-  Sinh: sloped(tf.cosh),
-  Cosh: sloped(tf.sinh),
-  Tanh: slopedBy((y) => tf.sub(1, tf.square(y))),
-  Asinh: sloped((x) => tf.rsqrt(tf.add(tf.square(x), 1))),
-  Acosh: sloped((x) => tf.rsqrt(tf.sub(tf.square(x), 1))),
-  Atanh: sloped((x) => tf.reciprocal(tf.sub(1, tf.square(x)))),
+  Sinh: fromInput(tf.cosh),
+  Cosh: fromInput(tf.sinh),
+  Tanh: fromOutput((y) => tf.sub(1, tf.square(y))),
+  Asinh: fromInput((x) => tf.rsqrt(tf.add(tf.square(x), 1))),
+  Acosh: fromInput((x) => tf.rsqrt(tf.sub(tf.square(x), 1))),
+  Atanh: fromInput((x) => tf.reciprocal(tf.sub(1, tf.square(x)))),
 
   ClipByValue: {
     inputsToSave: ['x'],
@@ -92,12 +92,12 @@ export const elementwiseGradients: Readonly<Record<string, Gradient>> = {
       }
     },
   },
-  Elu: slopedBy((y) => tf.add(tf.minimum(y, 0), 1)),
-  Selu: sloped((x) => {
+  Elu: fromOutput((y) => tf.add(tf.minimum(y, 0), 1)),
+  Selu: fromInput((x) => {
     const below = tf.mul(SELU_SCALEALPHA, tf.exp(tf.minimum(x, 0)))
     return tf.add(where(tf.greater(x, 0), tf.fill(x.shape, SELU_SCALE)), where(tf.lessEqual(x, 0), below))
   }),
-  Softplus: sloped(tf.sigmoid),
+  Softplus: fromInput(tf.sigmoid),
 
   RealDiv: {
     inputsToSave: ['a', 'b'],

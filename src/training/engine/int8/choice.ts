@@ -8,13 +8,13 @@ import { divergenceOf, ensureWritten, int8FileOf, isWritten } from './int8-file.
 import { int8Layout } from './layout.js'
 import { exactRange, measureSpeedup } from './processor-check.js'
 
-/** With narrower layers, quantizing the activations costs most of what the products save. */
+/** The minimum layer width for int8. Below it, quantizing the activations costs most of what the products save. */
 const MIN_WIDTH = 512
-/** A smaller base trains quickly anyway. */
+/** The minimum number of frozen weights for int8. A smaller base trains quickly anyway. */
 const MIN_WEIGHTS = 50e6
-/** A smaller gain in one product would hardly show in a step. */
+/** The speedup that int8 must reach in one matrix product. Less would hardly show in a whole step. */
 const MIN_SPEEDUP = 1.1
-/** In nats per token. Several times what SmolLM2 has. */
+/** The largest accepted KL divergence from the base, in nats per token. It is several times that of SmolLM2. */
 const MAX_DIVERGENCE = 0.02
 
 function isLargeEnough({ base, frozen = 0 }: Model): boolean {
@@ -22,7 +22,7 @@ function isLargeEnough({ base, frozen = 0 }: Model): boolean {
   return [...int8Layout(base).groups.values()].every(({ inputs }) => inputs >= MIN_WIDTH)
 }
 
-/** A parameter, so that tests depend neither on the processor nor on a large model. */
+/** The checks that decide on int8. Tests replace them, to depend neither on the processor nor on a large model. */
 export const int8Checks = { isLargeEnough, exactRange, measureSpeedup, divergenceOf }
 
 interface Int8Work {

@@ -21,7 +21,7 @@ import { runOnce } from './run-once.js'
 const TOKENS = 32
 /** A channel counts as having at least this share of the mean square, as it may be larger in other texts. */
 const FLOOR = 0.1
-/** So many outputs of each layer are enough to estimate the size of its weights. */
+/** How many outputs of each layer are sampled to estimate the magnitude of its weights. */
 const SAMPLED = 256
 
 /** @param path of an empty file */
@@ -64,7 +64,7 @@ async function writeAt(path: string, at: number, values: ArrayBufferView): Promi
   }
 }
 
-/** The mean would depend on a few tokens, at which a model reacts strongly to any change in a random text. */
+/** The median KL divergence per token. In a random text, a few very sensitive tokens would dominate the mean. */
 function medianDivergence(exact_NV: Float32Array, rounded_NV: Float32Array, V: number): number {
   const ofToken = (first: number) =>
     exact_NV

@@ -14,7 +14,7 @@ import type { Base, Int8File, Model } from '../../model/model.js'
 import { convert } from './conversion.js'
 import { int8Layout } from './layout.js'
 
-/** Raise it with every change to the layout or to the meaning of the values. */
+/** The version of the file format. Raise it with every change to the layout or to the meaning of the values. */
 const FORMAT = 4
 const int8Name = /^(.+)\.(?:full|reduced)-[0-9a-f]{8}\.int8$/
 /** Disk space that has to remain for the run itself. */
@@ -93,7 +93,7 @@ async function sweep(file: Int8File): Promise<string[]> {
   return active
 }
 
-/** So many bytes from each offset, one after another. */
+/** Reads `length` bytes at each offset, and concatenates them. */
 async function readAt(path: string, offsets: readonly number[], length: number): Promise<Buffer> {
   const bytes = Buffer.alloc(offsets.length * length)
   const handle = await open(path)

@@ -30,7 +30,7 @@ export interface Int8Matrix {
 export interface Int8Layer {
   readonly source: FrozenLayer['weight']
   readonly forward: Int8Matrix
-  /** The head has none. */
+  /** The transposed matrix for the backward pass. The head has none. */
   readonly backward?: Int8Matrix
 }
 
@@ -45,7 +45,7 @@ export interface Int8Group {
 }
 
 export interface Int8Layout {
-  /** By the offset of their first layer in the base. */
+  /** The groups, keyed by the offset of their first layer in the base. */
   readonly groups: ReadonlyMap<number, Int8Group>
   /** The result of the accuracy check, as one float32. */
   readonly divergenceAt: number

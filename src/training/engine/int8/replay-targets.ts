@@ -11,8 +11,8 @@ export const computedOn = ({ int8 }: Engine, replayed: readonly ReplaySample[]):
   replayed.map(({ tokens, means }) => ({ tokens, means, ...(int8 && { int8 }) }))
 
 /**
- * Recomputing takes as long as generating. So a peer that has conversations with its own rounding only adds to them up
- * to the number that it would have generated.
+ * Returns replay samples whose targets have this engine's rounding. Recomputing is as slow as generating, so a peer
+ * that already has such samples recomputes only enough others to reach `count`.
  */
 export async function withOwnTargets(
   engine: Engine,

@@ -16,7 +16,7 @@ function times(record: Recording, x: Value, weights: Value): Value {
   return record.one('Cast', [sums], sums.shape, { to: onnxType.float32 }, 'float32')
 }
 
-/** Computing z W takes about as long as one token. */
+/** Rewrites the graph's single-token products. It precomputes z W, which takes about as long as one token. */
 export async function withVectorProducts(graph: Graph): Promise<Graph> {
   const products = graph.nodes.filter(isOfOneToken)
   if (products.length === 0) return graph

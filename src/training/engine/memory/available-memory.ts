@@ -74,7 +74,7 @@ export interface MachineMemory {
   main(): number
   /** All main memory, whether it is in use or not. */
   total(): number
-  /** Null if unknown. */
+  /** The free memory of a GPU; null if unknown. */
   ofGpu(device: number | null): number | null
 }
 
@@ -85,9 +85,9 @@ export const thisMachine: MachineMemory = {
   ofGpu: freeGpuMemory,
 }
 
-/** In bytes. */
+/** The memory available to an engine, in bytes. */
 interface Room {
-  /** Training that needs more is refused; null if unknown. */
+  /** The free memory; null if unknown. Training that needs more is refused. */
   readonly free: number | null
   /** What a plan should stay within. */
   readonly budget: number
@@ -95,11 +95,11 @@ interface Room {
   readonly isShared: boolean
 }
 
-/** The rest is left for the allocator's waste and for other programs. */
+/** The share of memory that a plan may use. The rest is left for allocator overhead and other programs. */
 export const PLANNED_SHARE = 0.9
 /** About what Metal recommends as a working set. Beyond it, a Mac swaps. */
 const MAC_SHARE = 2 / 3
-/** Assumed for a GPU that does not report its memory. A large model then takes one row at a time. */
+/** The budget in bytes for a GPU that does not report its memory. A large model then takes one row at a time. */
 const SMALL_GPU = 2e9
 
 /**

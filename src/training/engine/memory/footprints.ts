@@ -40,7 +40,7 @@ export function footprintOf(engine: string, settings: TrainedModel, isOnGpu = fa
   return { ...ofEngine(engine, settings, isOnGpu), base: resident, int8: int8?.bytes, recomputes }
 }
 
-/** Steps in int8 do not read the base's linear layers. Validation maps those a segment at a time. */
+/** Bytes of the base that stay in memory with int8: all but its linear layers, plus one segment for validation. */
 function residentBesideInt8({ tensors, bytes }: Base): number {
   const read = tensors.filter((tensor) => !isLinear(tensor))
   return sum(read.map(valueBytes)) + Math.ceil(SEGMENT_SHARE * bytes)
@@ -92,12 +92,12 @@ function hostFootprint(model: Model): Footprint {
   }
 }
 
-/** A thread with the libraries. */
+/** Bytes that the validation thread needs with its libraries loaded. */
 const VALIDATING_THREAD = 45e6
 /** The compiled programs that evaluate and generate, for each tensor of the model. */
 const PROGRAMS_PER_TENSOR = 0.2e6
 
-/** The second engine, without its copy of the parameters. Every layer reuses the memory of the one before it. */
+/** Bytes that the validation engine needs, without its parameters. Each layer reuses the previous one's memory. */
 export async function validationBytes(model: Model, rows: number): Promise<number> {
   // Other models may have operations that cannot be traced.
   if (model.decoder === undefined) return VALIDATING_THREAD

@@ -68,7 +68,7 @@ export async function bestPlan(
 /** The only remedy for a peer that has joined a run and cannot get more memory. */
 export const OTHER_MACHINE = 'join from a machine with more memory'
 
-/** @param limit the user's, and what the peer needs of it beside training; unset if the free memory is what is short */
+/** The error for a plan that does not fit. @param limit set if --max-memory is the cause, with the peer's own need */
 export function shortageOf(
   plan: MemoryPlan,
   available: number,

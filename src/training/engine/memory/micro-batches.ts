@@ -10,7 +10,7 @@ interface Rows {
 }
 
 export interface MicroBatch extends Rows {
-  /** Flat, without a copy. */
+  /** The rows' tokens, as a flat view into the batch. */
   readonly tokens: Int32Array
   /**
    * Its share of all predictions up to its own last row; 1 for the first micro-batch with any predictions.

@@ -20,7 +20,7 @@ interface Needs
   readonly beside?: MemoryOverhead & { readonly validation?: number }
 }
 
-/** If no plan fits, the engine throws when training is requested. */
+/** Opens an engine with a plan that fits in memory. If none fits, the engine throws when training is requested. */
 export async function planned(
   make: Make,
   needs: Needs,

@@ -36,7 +36,7 @@ export class Device {
   ) {}
 
   /**
-   * Its session is made whenever it runs without one.
+   * Makes a program whose session is created on demand, and again after it has been released.
    * @param resident the outputs that stay on the device, if they can
    */
   program(graph: Graph, resident: readonly string[]): Program {
@@ -61,7 +61,7 @@ export class Device {
     return this.#inTurn(() => this.#release())
   }
 
-  /** Training and inference may overlap, and neither may free what the other is about to use. */
+  /** Queues work on the device. Training and inference may overlap, and must not free each other's memory. */
   #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
     const done = this.#queue.then(work)
     this.#queue = done.catch(() => {})
@@ -141,7 +141,7 @@ export class Device {
 
 const isFreed = ({ location }: Tensor): boolean => location === 'none'
 
-/** The runtime takes an extent of -1 for any length. */
+/** A graph that copies a vector of 32-bit words. Its extent of -1 stands for any length. */
 function copyOfWords(): Graph {
   const value = new GraphBuilder().input('words', { type: 'uint32', shape: [-1] })
   return { inputs: [{ name: 'words', value }], outputs: [{ name: 'copy', value }], nodes: [] }

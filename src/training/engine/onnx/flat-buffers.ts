@@ -31,7 +31,7 @@ export interface Section extends Range, Stretch {
 
 /** Each section is padded with zeros to whole SIMD vectors, so no vector belongs to two. The zeros stay zero. */
 export class FlatBuffers {
-  /** One for each memory. A large model needs several, and is divided between two tensors. */
+  /** The buffers' part in each WebAssembly memory. A large model needs several, split at tensor boundaries. */
   readonly parts: Stretch[] = []
   readonly sections: Section[] = []
 

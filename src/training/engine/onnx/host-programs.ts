@@ -120,7 +120,7 @@ export class HostPrograms {
   }
 }
 
-/** A failure is not cached. */
+/** Memoizes `make` by key. A failure is not cached. */
 function cached<Key, Made>(
   known: Map<Key, Promise<Made>>,
   key: Key,

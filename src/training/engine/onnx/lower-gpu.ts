@@ -17,10 +17,10 @@ export function lowerForWebgpu(recorded: Graph, hasHalves = false): Graph {
   return storedFirst(rewrite(graph, [...tables, ...products, splitBySlices, integerSlice, choiceByOne]))
 }
 
-/** CUDA's products accept transposed matrices. Its DequantizeLinear has blocks only in 4 bits. */
+/** Lowers a graph for CUDA, whose products accept transposes, but whose DequantizeLinear has only 4-bit blocks. */
 export const lowerForCuda = (recorded: Graph): Graph => lowerPlainly(recorded, [blocksByCast('int8')])
 
-/** Enough for a CPU that runs a GPU's programs, as in a tab. */
+/** Applies the basic rewrites and `rules`. The basic ones suffice to run a GPU's programs on a CPU, as in a tab. */
 export const lowerPlainly = (recorded: Graph, rules: readonly Rule[] = []): Graph =>
   storedFirst(rewrite(recorded, [scatterByProduct, choiceByOne, ...rules]))
 

@@ -10,7 +10,7 @@ import { isInFile, storedName } from '../trace/stored.js'
 
 const IR_VERSION = 10
 
-/** Scales for blocks came with version 21. Other graphs keep to 20, for which GPUs have more operators. */
+/** The ONNX opsets of a graph. Blockwise scales need 21; other graphs use 20, for which GPUs have more operators. */
 const operatorSetsOf = ({ nodes }: Graph) => ({
   '': nodes.some(({ operator }) => operator === 'DequantizeLinear') ? 21 : 20,
   'com.microsoft': 1,

@@ -77,7 +77,7 @@ export async function batchReader(
   }
 }
 
-/** Its program is needed only once in a run, so it is freed with the session. */
+/** Opens a session on the base alone. Its program is needed only once in a run, so it is freed with the session. */
 export async function baseReader(programs: Compiler, lanes: number, cache: LaneCache): Promise<BaseSession> {
   const reader = await batchReader(programs, {
     rows: lanes,

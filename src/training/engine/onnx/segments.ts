@@ -56,7 +56,7 @@ export function segmentsOf(graph: Graph, bytes: number): Graph[] {
   return segments
 }
 
-/** A node that depends on no input, as one that widens a matrix, is in every group that uses its result. */
+/** Groups the nodes by segment. A constant node, such as one that widens a matrix, is repeated wherever it is used. */
 function groupsOf({ nodes, outputs }: Graph, bytes: number): Set<Node>[] {
   const constant = new Set<Node>()
   const isConstant = ({ source }: Value) =>

@@ -1,10 +1,10 @@
 // Whether the idle threads of ONNX Runtime spin or sleep between the operators of a program.
 import os from 'node:os'
 
-/** A peer alone keeps the load at about one per core. Well above that, other programs are waiting for the cores. */
+/** The load per core at which other programs must be competing for the cores. A peer alone keeps it at about 1. */
 const OVERLOADED = 1.5
 
-/** 0 outside Linux: Windows and browsers have no load average, and that of macOS is high even when cores are free. */
+/** The load average per core, or 0 outside Linux. Windows and browsers have none, and macOS overstates it. */
 function loadPerCore(): number {
   if (process.platform !== 'linux') return 0
   return os.loadavg()[0] / (os.cpus().length || os.availableParallelism())

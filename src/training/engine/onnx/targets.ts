@@ -8,7 +8,7 @@ import { lowerForCuda, lowerForWebgpu, lowerPlainly } from './lower-gpu.js'
 import { compile, type Program, type Provider } from './runtime.js'
 import { everyHalf } from './widening.js'
 
-/** Until the device has been asked, graphs do without 16-bit floats. */
+/** What the WebGPU device supports. Until it has been probed, graphs avoid 16-bit floats. */
 export const webgpuFeatures: { hasHalves?: boolean } = {}
 
 export const lowerFor: Readonly<Record<Provider, (graph: Graph) => Graph>> = {
@@ -17,7 +17,7 @@ export const lowerFor: Readonly<Record<Provider, (graph: Graph) => Graph>> = {
   cpu: lowerPlainly,
 }
 
-/** Then a step is always a gradient and an update, so that only one of its programs reads the base. */
+/** Whether a base is on a GPU. A step then has separate gradient and update programs, so only one reads the base. */
 export const hasBaseOnGpu = (provider: Provider, { base }: Model): boolean =>
   provider !== 'cpu' && base !== undefined
 

@@ -44,12 +44,12 @@ export type ReturnedRound = Omit<RoundResult, 'gradient' | 'inner'> & {
 }
 
 export interface TrainingService extends Pick<LocalTrainer, 'initial' | 'calibrate' | 'releaseGpu'> {
-  /** Of the first engine. */
+  /** Describes the engine that was opened first. */
   info(): EngineInfo
   train(round: Omit<Round, 'theta'> & { readonly theta: Passed }, id: number): Promise<ReturnedRound>
   prepareReplay(id: number, given?: readonly ReplaySample[]): Promise<readonly ReplaySample[]>
   restore(inner: InnerOf<Passed>): Promise<void>
-  /** Nested, so that its arrays are not handed over. */
+  /** Returns the optimizer state, wrapped so that its buffers are copied instead of transferred. */
   inner(): Pick<ReturnedRound, 'inner'>
   slice(name: KeptName, from: number, to: number): Promise<Float32Array>
   evaluate(theta: Passed, batches: number): Promise<Evaluation>

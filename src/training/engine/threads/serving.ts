@@ -97,7 +97,7 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
     restore: ({ m, v, updates }) => trainer.restore({ m: opened(m), v: opened(v), updates }),
     releaseGpu: () => trainer.releaseGpu(),
     inner: () => ({ inner: inner() }),
-    // A copy, as the answer is handed over.
+    // Returns a copy, because the result's buffer is transferred to the main thread.
     slice: async (name, from, to) => (await sliceOf({ ...trainer.inner, gradient }[name], from, to)).slice(),
     evaluate: (theta, batches) => trainer.evaluate(opened(theta), batches, report),
     predict: (theta, texts) => trainer.predict(opened(theta), texts),
@@ -110,9 +110,7 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
 const opened = (vector: Passed): Vector => (isHandle(vector) ? vectorIn(vector) : vector)
 const returned = (vector: Vector): Returned => (isHandle(vector) ? (vector.place ?? null) : vector)
 
-/**
- * The compiled CPU engine works on most machines. If that is the one that failed, `wasm` works everywhere.
- */
+/** Chooses the fallback for a failed engine. `onnx-cpu` works on most machines, and `wasm` everywhere. */
 const replacementOf = (failed: string): EngineName => (failed === 'onnx-cpu' ? 'wasm' : 'onnx-cpu')
 
 function controlOf(id: number): RoundControl {

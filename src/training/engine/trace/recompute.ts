@@ -24,7 +24,7 @@ interface Block {
   readonly nodes: Set<Node>
 }
 
-/** Relies on the order of the recording: all blocks forwards, then their gradients from the last one to the first. */
+/** The rule for activation checkpointing. It expects all forward blocks first, then their gradients in reverse. */
 function recomputing(): Rule {
   const blocks: Block[] = []
   let again: ((value: Value) => Value) | null = null

@@ -48,7 +48,7 @@ export async function trace(
   backend.begin()
   tf.engine().startScope()
   const { random } = Math
-  Math.random = refuseChance
+  Math.random = refuseUnseededRandom
   try {
     const named = Object.entries(inputs).map(([name, { shape, dtype }]) => {
       const value = backend.graph.input(name, { type: elementTypeOf(dtype), shape })
@@ -70,7 +70,7 @@ export async function trace(
 }
 
 /** Replaces Math.random, which TensorFlow.js calls for every random tensor without a seed. */
-function refuseChance(): never {
+function refuseUnseededRandom(): never {
   throw new TraceError(
     'random numbers would be drawn once, while the program is recorded, and be the same in every run: ' +
       'set a seed if that is intended, or pass them as an input',
