@@ -32,9 +32,9 @@ export interface ListedRun {
   readonly firstLoss?: number
   /** The validation loss of a fine-tune's best version, and otherwise the latest. */
   readonly loss?: number
-  /** That of a classifier, or the share of held-out answers that match exactly. */
+  /** A classifier's accuracy, or the share of held-out answers that match exactly. */
   readonly accuracy?: number
-  /** The counts behind it. */
+  /** The exact-match counts from which `accuracy` is computed. */
   readonly exact?: ExactMatch
   /** The versions at which `loss` and `accuracy` were measured. */
   readonly lossVersion?: number
@@ -55,7 +55,7 @@ export async function listedRun(folder: string): Promise<ListedRun> {
   }
 }
 
-/** Null if the run has not ended, as far as the peers of this folder know. */
+/** Why the run ended, and whether it failed; null if the peers of this folder know of no end. */
 export async function endIn(
   folder: string,
   peers: readonly LocalPeerFolder[],

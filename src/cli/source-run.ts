@@ -15,7 +15,7 @@ export interface SourceRun {
   readonly genesis: Genesis
 }
 
-/** Null if the checkpoint is not in the folder of a run. */
+/** Finds the run that a checkpoint belongs to; null if it is not in a run folder. */
 export async function runOf(checkpoint: string, warn: (message: string) => void): Promise<SourceRun | null> {
   const paths = runPaths(join(dirname(checkpoint), '..'))
   if (resolve(paths.checkpoints) !== resolve(dirname(checkpoint))) return null
@@ -23,7 +23,7 @@ export async function runOf(checkpoint: string, warn: (message: string) => void)
   return genesis ? { paths, genesis } : null
 }
 
-/** Answers have to be read as the run learned them, for example as class numbers. Version 4 suits all older runs. */
+/** The reader version that gives answers as the run learned them, such as class numbers. 4 suits all older runs. */
 export function readerFor(run: SourceRun | null): ReaderVersion {
   const { learned, rules = 1 } = run?.genesis.data ?? {}
   return learned !== 'answers' ? currentReaderVersion : readerOf(rules).knowsLayouts ? rules : 4

@@ -25,7 +25,7 @@ import type { AskedRun } from './asker.js'
 
 /** About what the program, a tokenizer and an engine take without weights. */
 const FIXED_BYTES = 600e6
-/** Of the trained parameters: both models, the engine's copy, and one in transit. */
+/** Copies of the trained parameters in memory: both models, the engine's copy, and one in transit. */
 const COPIES = 4
 
 export class Answerer {
@@ -87,7 +87,7 @@ export class Answerer {
     const { int8 = 'auto' } = this.run
     const open = (engine: EngineName) =>
       openTrained(trained, { engine, int8 }, new Uint16Array(0), () => {}, 1)
-    // `auto` would take the GPU. As there, `wasm` is for machines without ONNX Runtime.
+    // Avoids `auto`, which would take the GPU. `wasm` is the fallback for machines without ONNX Runtime.
     this.#trainer = await open('onnx-cpu').catch((error) =>
       open('wasm').catch(() => Promise.reject<Trainer>(error)),
     )
@@ -116,10 +116,10 @@ export class Answerer {
   }
 }
 
-/** A run in progress deletes old checkpoints. */
+/** The size of a file, or 0 if it is gone: a run in progress deletes old checkpoints. */
 const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0
 
-/** A model without a chat template continues the text. It samples, as the likeliest tokens would soon repeat. */
+/** Builds the request. Without a chat template it samples a continuation, as greedy decoding would soon loop. */
 function requestFor(
   content: string,
   { template: source, tokenizer, model, origin }: TrainedModel,

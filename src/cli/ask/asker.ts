@@ -13,9 +13,9 @@ export interface AskedRun {
   readonly int8?: 'auto' | 'off'
 }
 
-/** Then the process ends, which frees its memory. */
+/** The process is stopped after this long without a question, to free its memory. */
 const IDLE_MS = 120_000
-/** For a process to remove its temporary files. */
+/** How long the process has to remove its temporary files before it is killed. */
 const GRACE_MS = 3_000
 
 export class Asker {

@@ -5,7 +5,7 @@ import { bytes, clean, count, percent } from '../../views/format/format.js'
 import type { Column } from '../../views/terminal/table.js'
 import { left, resultTable, right } from './runner.js'
 
-/** Blank if the value was not measured. */
+/** Formats a table cell, which is blank if the value was not measured. */
 const cell = (value: number | null, text: (value: number) => string): string =>
   value === null ? '' : text(value)
 const milliseconds = (ms: number): string => ms.toFixed(ms < 100 ? 1 : 0)

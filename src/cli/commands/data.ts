@@ -87,7 +87,7 @@ export function addData(program: Command, { io }: CommandContext): void {
       const found = (one: CorpusSummary) => {
         look = one
       }
-      // Not shared with runs: how many tokens a run holds out depends on its model.
+      // Uses a temporary cache. Runs could not share it, because the tokens that they hold out depend on their model.
       const texts = join(textCacheFolder(process.env), `look-${randomUUID()}`)
       let shown: ShownToken[] | undefined
       try {
@@ -120,7 +120,7 @@ const settingsOf = (trained: DescribedModel) => ({
   specialTokens: trained.tokenizer.special,
 })
 
-/** A run that trained all weights goes on in that way. Three copies of its model rarely fit on one machine. */
+/** The swarm file to suggest. A fully trained model continues on one peer, as three copies rarely fit in memory. */
 function swarmFileFor(trained: DescribedModel | null): string {
   if (trained === null) return 'peers/trio.yaml'
   return trained.adapter !== undefined || isHuggingFaceFolder(trained.place) ? 'finetune' : 'peers/solo.yaml'

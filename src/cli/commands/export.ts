@@ -231,7 +231,7 @@ async function writeModel(
   const content = { ...stored, tensors }
   const rounded = ofRoundedBase(trained, ifRounded)
   if (gguf === undefined) {
-    // A base has no more bits. Not bfloat16, whose three fewer would round away much of what adapters add.
+    // A base has at most 16 bits. Merged weights avoid bfloat16, which would round away much of what adapters add.
     const warnings = await writePretrained(folder, content, speech, stored.adapters === undefined ? 32 : 16)
     return { lines: folderUsage(what, folder, trained, origin), warnings: [...warnings, ...rounded] }
   }
@@ -275,7 +275,7 @@ const ofRoundedBase = ({ adapter }: DescribedModel, consequence: string): readon
     ? []
     : [`The adapters were trained on a base model quantized to ${adapter.baseBits} bits. ${consequence}`]
 
-/** The user's own files may have the same names as the exported ones. */
+/** Refuses a folder that is not empty, because the export could overwrite the user's files. */
 async function checkIsEmpty(folder: string): Promise<void> {
   if ((await namesIn(folder)).length > 0)
     throw new UserError(

@@ -82,7 +82,7 @@ async function setPaused(
     const status = readStatus(paths.status)
     isPreparing ||= status?.pid !== pid
     if (status?.pid !== pid || (status.phase === 'paused') === paused) return true
-    // It may be busy with its last samples or the user's program for a long time, and takes no more requests.
+    // A finished peer takes no more requests, though its last samples or the user's program may run for long.
     isOver = status.finished !== undefined
     return isOver
   })

@@ -175,7 +175,7 @@ const number = (title: string, spare: number, text: (choice: Choice) => string):
   text,
 })
 
-/** Empty if the devices would not train together: a forecast for such a run is useless. */
+/** A forecast column. Its cell is empty if the devices would not train together, as that forecast is useless. */
 const figure = (title: string, spare: number, text: (forecast: Forecast) => string): Column<Choice> =>
   number(title, spare, ({ isTogether, forecast }) => (isTogether ? text(forecast) : ''))
 

@@ -17,7 +17,7 @@ interface RevokeOptions {
   readonly reason: string
 }
 
-/** Peers check for orders once a second, and an election takes a few seconds. */
+/** How long to wait for the result. Peers check for requests once a second, and an election takes a few seconds. */
 const PATIENCE_MS = 20_000
 const LOOK_MS = 200
 
@@ -72,7 +72,7 @@ export function addRevoke(program: Command, context: CommandContext, exit: (code
     })
 }
 
-/** A member of the group may have skipped the latest runs. Only a voter knows who is present now. */
+/** The members of this and earlier runs, as some skip runs. All are marked absent: only a voter knows who is here. */
 async function membersOfAllRuns(folder: string): Promise<readonly StatusMember[]> {
   const peers = await Promise.all([folder, ...earlierStages(folder)].map(peersOfFolder))
   return peers
@@ -88,7 +88,7 @@ const noVoter = (folder: string) =>
     'run the command on the machine of a voter; `skein status RUN-FOLDER` shows who votes',
   )
 
-/** The others would disconnect it before it could learn that the request was carried out. */
+/** The error for a voter asked to revoke itself. The others would disconnect it before it learned the result. */
 function noOtherVoter(self: PeerStatus): UserError {
   const { name, id } = self
   const { voters } = isUpperVoter(self) && self.above !== null ? self.above : self

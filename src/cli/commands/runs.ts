@@ -56,7 +56,7 @@ function linesOf(runs: readonly ListedRun[], width: number): readonly string[] {
 
 const unknown = '-'
 
-/** Follows a figure that is not of the run's latest version. */
+/** A suffix such as ` (v12)` for a figure that was not measured at the run's latest version. */
 const measuredAt = (version: number | undefined, run: ListedRun): string =>
   version === undefined || version === run.version ? '' : ` (v${version})`
 

@@ -42,7 +42,7 @@ export function addStatus(program: Command, context: CommandContext, exit: (code
     })
 }
 
-/** Older scripts know the gateways as `heads`. */
+/** The JSON output. It repeats the gateways as `heads`, which older scripts expect. */
 const documentOf = (overview: Overview) => ({
   ...overview,
   heads: overview.gateways.map(({ cluster, gateway: head, by }) => ({ cluster, head, by })),
@@ -64,7 +64,7 @@ async function overviewAt({ io }: CommandContext, place: string, key: string | u
   return overviewOf(status.name, [{ status, running: true }], now())
 }
 
-/** An absolute path begins with a slash too; a multiaddr names its protocol first. */
+/** Whether the text is a multiaddr. An absolute path begins with a slash too, so this checks the protocol name. */
 export const looksLikeAddress = (place: string): boolean => /^\/(ip4|ip6|dns|dns4|dns6|dnsaddr)\//.test(place)
 
 async function toldByFolder(folder: string): Promise<readonly ReportedStatus[]> {

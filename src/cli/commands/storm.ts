@@ -24,7 +24,7 @@ interface StormOptions {
 const BROKEN = 1
 const usualSeeds = 200
 /** Number of broken storms shown in full; of the others only the seed is listed. */
-const maxTold = 3
+const maxShown = 3
 
 export function addStorm(program: Command, { io }: CommandContext, exit: (code: ExitCode) => void): void {
   program
@@ -75,7 +75,8 @@ async function runStorms(io: Io, { seeds, from, json, transcript }: StormOptions
   else {
     io.stdout.write(`${summary(result, performance.now() - began)}\n`)
     if (transcript && seeds === 1) io.stdout.write(cleanLines((await replayOf(from)).text))
-    else for (const { seed } of broken.slice(0, maxTold)) io.stdout.write(await brokenStorm(seed, transcript))
+    else
+      for (const { seed } of broken.slice(0, maxShown)) io.stdout.write(await brokenStorm(seed, transcript))
   }
   if (broken.length > 0) return BROKEN
   return abort.signal.aborted ? INTERRUPTED : 0

@@ -21,7 +21,7 @@ interface TrainOptions extends DataLayout {
   readonly out: string
 }
 
-/** All bytes, one merged pair, and the separator between documents. */
+/** The smallest vocabulary: all bytes, one merged pair, and the separator between documents. */
 const LEAST = 258
 /** Token ids have to fit 16 bits while pairs are counted. */
 const MOST = 2 ** 16

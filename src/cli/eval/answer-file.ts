@@ -6,7 +6,7 @@ import { UserError } from '../../base/user-error.js'
 import type { Cells } from '../../data/formats/question-records.js'
 import { safeJson } from '../../views/format/format.js'
 
-/** Called before the work, which may take long. A mistyped command must not replace a dataset. */
+/** Creates the output file before the slow work begins. Fails if it exists, so a typo cannot overwrite a dataset. */
 export async function createNewFile(path: string, option: string): Promise<void> {
   try {
     await mkdir(dirname(path), { recursive: true })
@@ -33,7 +33,7 @@ export async function checkAnswerFile(path: string): Promise<void> {
   await rm(path)
 }
 
-/** A spreadsheet would evaluate such a cell. A negative number is harmless, and stays a number. */
+/** Matches cells that a spreadsheet would evaluate as formulas. Negative numbers are harmless and do not match. */
 const formula = /^(?!-[\d.,]+(e[-+]?\d+)?$)\s*[=+\-@]/i
 
 /**

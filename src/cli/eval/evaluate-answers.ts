@@ -107,7 +107,7 @@ async function inspect(testSet: TestSet, { tokenizer }: TrainedModel) {
   return { survey, unanswered, longest, columns: [...columns] }
 }
 
-/** The models take turns, so that only one engine is in memory. */
+/** Generates the answers of one model after another, so that only one engine is in memory. */
 async function generate(
   { io, options, testSet, contestants }: Job,
   length: number,

@@ -14,7 +14,7 @@ const repositories: ReadonlyMap<string, readonly [pattern: string, sizes: string
   ['mistral', ['mistralai/Mistral-#-Instruct-v0.3', '7B']],
 ])
 
-/** For an argument that is no path; null if it does not look like a name of Ollama's either. */
+/** The error for a missing path that looks like an Ollama model name; null if it does not look like one. */
 export function ollamaNameError(name: string): UserError | null {
   const [, line = '', tag] = /^([a-z][\w./-]+)(?::([\w.-]+))?$/.exec(name.toLowerCase()) ?? []
   const [pattern, sizes] = repositories.get(line) ?? []

@@ -36,7 +36,7 @@ const ofPeers = {
   resume: 'continues a run where it stopped',
 }
 
-/** A command that is not listed has few enough options to show them all. */
+/** The short help of each command. Commands that are not listed have few enough options to show them all. */
 const shortHelps: Readonly<Record<string, ShortHelp | undefined>> = {
   skein: { options: {}, examples: ['example', firstFineTune] },
   'skein up': {

@@ -16,7 +16,7 @@ const synonyms = new Map([
 ])
 
 /**
- * Returns if it cannot tell what is meant, so that commander suggests a command with a similar name.
+ * Suggests the command that the user means. If that is unclear, it returns, and commander suggests a similar name.
  *
  * @throws UserError whose remedy has the right command lines, with the user's arguments
  */
@@ -45,7 +45,7 @@ function meantLines(program: Command, word: string, args: readonly string[]): st
   return [[isExperiment ? 'lab' : 'up', word, ...args]]
 }
 
-/** A fine-tune needs a model and a dataset, so those of the tutorial stand in for any that are missing. */
+/** Builds the commands that start training. A fine-tune without a model or dataset gets that of the tutorial. */
 function trainingLines(isFineTune: boolean, { operands, options }: Arguments): string[][] {
   const named = operands.find(isSwarmFile)
   const added: string[] = []

@@ -5,7 +5,7 @@ import type { Difference } from '../../lab/report/settings.js'
 import { clean, cut } from '../../views/format/format.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
 
-/** The page has long values in full. */
+/** Settings are cut to this width in the terminal. The report's page shows them in full. */
 const maxWidth = 24
 
 export function comparisonLines(

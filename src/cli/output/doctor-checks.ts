@@ -234,7 +234,7 @@ function diskCheck({ folder, space }: FactAbout<'disk'>): Check {
     : fail('disk', what, 'free some space, or choose another folder with --out')
 }
 
-/** For the scratch space of a GPU's libraries, which is large beside the trial's model. */
+/** Bytes allowed for the scratch space of GPU libraries, which is large compared with the trial's model. */
 const WORKSPACE = 100e6
 
 const machineChecks = ({ system, hasGpu, nvidia }: FactAbout<'gpu-machine'>): readonly Check[] => [
@@ -244,7 +244,7 @@ const machineChecks = ({ system, hasGpu, nvidia }: FactAbout<'gpu-machine'>): re
     : fail('gpu', 'the system shows no GPU', "install the GPU's driver; in a container, pass the GPU to it"),
 ]
 
-/** An engine that is missing is no failure, as one that works is enough. */
+/** Grades the trial of a GPU engine. A missing engine is only a warning, because one working engine is enough. */
 export function gpuEngineCheck({ engine, trial }: FactAbout<'gpu-engine'>): Check {
   if (isProblem(trial)) return warn(engine, trial.what, trial.remedy)
   const { description, isOnCpu, checks, stepMs, memory } = trial

@@ -2,7 +2,7 @@
 import { secondsPerStep } from '../../protocol/swarmfile/devices.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 
-/** Empty if nothing is emulated. @param name the peer, if only one is started */
+/** Describes what is emulated; empty if nothing is. @param name the peer, if only one is started */
 export function emulationNote(swarm: SwarmFile, name?: string): string {
   const { devices, links, peers } = swarm
   const at = peers.findIndex((peer) => peer.name === name)

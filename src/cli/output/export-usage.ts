@@ -119,7 +119,7 @@ function llamaCommand(trained: DescribedModel, files: readonly string[]): string
   )
 }
 
-/** In tokens. */
+/** How many tokens of the context are left after the prompt. */
 const roomAfter = (prompt: string, { model, data, tokenizer }: DescribedModel): number =>
   maxContextOf(decoderOf(model, data.vocabulary)) - plainTokens(tokenizer, prompt).length
 

@@ -216,7 +216,7 @@ export function natCheck({ sightings, seenAs }: FactAbout<'nat'>): Check {
   return warn('nat', `a NAT that changes ports, perhaps a symmetric one: ${measured}`, symmetricRemedy)
 }
 
-/** Used if no responder is known. */
+/** Detects a NAT from the address that a member sees. This is the fallback if no responder is known. */
 function seenCheck({ own }: ObservedAddresses, seenAs: string): Check {
   const ip = /^\/ip[46]\/([^/]+)/.exec(seenAs)?.[1] ?? ''
   const isOwn = own.includes(ip) || ip.startsWith('127.') || ip === '::1'

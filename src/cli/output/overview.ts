@@ -20,9 +20,9 @@ export interface KnownPeer {
   readonly name: string
   readonly id: PeerId
   readonly cluster: string
-  /** In the run or, if it is hierarchical, in the swarm of its cluster. */
+  /** Its role in the run or, if the run is hierarchical, in the swarm of its cluster. */
   readonly role: Role
-  /** In the upper swarm; null in a flat run, and for peers that take no part in it. */
+  /** Its role in the upper swarm; null in a flat run, and for peers outside that swarm. */
   readonly above: Exclude<Role, 'worker'> | null
   /** Whether it is online: judged by its process if that is on this machine, otherwise as reported by another peer. */
   readonly up: boolean
@@ -69,9 +69,9 @@ export interface ClusterOverview extends SwarmOverview {
   readonly cluster: string
   /** False if no peer of it was asked, so that nothing is known about its own swarm. */
   readonly asked: boolean
-  /** Null if no peer that was asked holds the outer state of the upper swarm. */
+  /** The cluster's totals in the upper swarm; null if no peer that was asked holds that swarm's outer state. */
   readonly account: ClusterTotals | null
-  /** Null if none of its replicas was asked, and before its first round in the upper swarm. */
+  /** Its exchange with the upper swarm; null before its first round there, or if no replica of it was asked. */
   readonly parent: ClusterStatus | null
 }
 

@@ -4,7 +4,7 @@ import type { Screen } from '../../views/terminal/screen.js'
 
 const BAR_LENGTH = 20
 const USUAL_COLUMNS = 100
-/** Nobody could see faster updates. */
+/** The minimum time between redraws. Nobody could follow faster updates. */
 const MIN_BETWEEN_MS = 100
 
 export class ProgressLine {

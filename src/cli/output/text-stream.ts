@@ -36,7 +36,7 @@ export class TextStream {
 
 /** Decodes an answer, without the tags of empty reasoning. */
 export class AnswerStream extends TextStream {
-  /** Null once the answer has begun. */
+  /** Text that is held back because it may be empty reasoning; null once the answer has begun. */
   #held: string | null = ''
 
   override add(token: number): string {

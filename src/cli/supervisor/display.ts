@@ -77,7 +77,7 @@ export class Display {
     return display
   }
 
-  /** The output stays off the live page, which others may see. */
+  /** Prints the output of these peers' programs. It stays off the live page, which others may see. */
   async #follow(peers: readonly string[], folder: string): Promise<void> {
     const { logOf } = await import('../../training/external/program.js')
     const outputs = peers.map(
@@ -108,7 +108,7 @@ export class Display {
     if (record.type === 'text' && record.suggested !== undefined) this.#suggest(record.suggested)
   }
 
-  /** What happened before this session gets no lines, and `--json` prints what events.jsonl has. */
+  /** Applies a record from the history. It prints only new ones, and none with `--json`, which mirrors events.jsonl. */
   #recall(record: RunRecord): void {
     const isNews = !isRepeated(this.#state, record) && Date.parse(record.time) >= (this.#state.startedMs ?? 0)
     this.#state = afterRecord(this.#state, record)
@@ -116,7 +116,7 @@ export class Display {
     this.page?.record(this.#state, record)
   }
 
-  /** Only once, though every peer reads the table. */
+  /** Suggests training on other columns. It does so only once, although every peer reads the table. */
   #suggest(columns: DataLayout): void {
     if (this.#silent || this.#withColumns === undefined) return
     this.#view.note(
@@ -207,7 +207,7 @@ async function chooseView(
 
 const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0
 
-/** A progress bar redraws its line, of which a terminal would show the last state. */
+/** The text after the last carriage return, which is what a terminal shows of a redrawn progress bar. */
 const lastState = (line: string): string => line.slice(line.trimEnd().lastIndexOf('\r') + 1)
 
 /** Reads the lines that a peer's program adds to its log, for --follow. */

@@ -10,10 +10,10 @@ import type { View } from '../../views/view.js'
 
 const EVERY_MS = 500
 
-/** A record that is older on arrival belongs before others on the page. */
+/** A record that arrives this late is out of order, so the page has to be redrawn. */
 const LATE_MS = 10_000
 
-/** The time that redrawing may take: some at first, then a share. Every record of a machine whose clock is slow looks late. */
+/** The time budget for redraws: a fixed amount plus a share. A slow clock makes all of a peer's records look late. */
 const redrawing = { ms: 30_000, share: 0.02 }
 
 export class HistoryFeed {
@@ -62,7 +62,7 @@ export class HistoryFeed {
     }
   }
 
-  /** Training goes on. */
+  /** Reports that the history cannot be read. This does not stop training. */
   readonly #fail = (error: unknown): void =>
     this.note(
       `cannot read the run's history, so figures of other machines may be missing: ${reasonOf(error)}`,

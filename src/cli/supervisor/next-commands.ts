@@ -4,7 +4,7 @@ import { isOfLanguage } from '../../training/model/config.js'
 import { commandLine } from '../command-line.js'
 import type { Display } from './display.js'
 
-/** None if the model does not write text. */
+/** The commands to suggest for a trained language model; none for other models. */
 export const afterRunCommands = (
   folder: string,
   { model, answers, hasBase }: Pick<Display, 'model' | 'answers' | 'hasBase'>,

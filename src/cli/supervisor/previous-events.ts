@@ -8,7 +8,7 @@ import type { EventRecord } from '../../protocol/core/reports.js'
 import { afterRecord, beforeResuming } from '../../views/state/fold.js'
 import type { SwarmState } from '../../views/state/swarm-state.js'
 
-// Only these matter across sessions. Matching the text avoids parsing every single step of a long run.
+// The record types that matter across sessions. Matching them as text avoids parsing every step of a long run.
 const lastingTypes = ['applied', 'validated', 'best', 'answers']
 const lasting = new RegExp(`"type":"(${lastingTypes.join('|')})"`)
 
@@ -63,7 +63,7 @@ export async function ageMs(folder: string): Promise<number> {
   return 0
 }
 
-/** Null for a line that was cut short by a crash. */
+/** Parses a line of the event log; null if a crash cut it short. */
 function parsed(line: string): EventRecord | null {
   try {
     return JSON.parse(line) as EventRecord

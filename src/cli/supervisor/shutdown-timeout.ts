@@ -2,9 +2,9 @@
 // the time that saving takes on a busy machine.
 import type { EventRecord } from '../../protocol/core/reports.js'
 
-/** A peer that has not entered its run has nothing to save, and may be in the middle of a long download. */
+/** The timeout before a peer has entered its run. It has nothing to save, and may be busy with a long download. */
 const unstartedMs = 2_000
-/** For handing over the vote, a validation in progress, and a machine that stalls for a while. */
+/** The fixed part of the timeout. It covers handing over the vote, a running validation, and a stalled machine. */
 const allowanceMs = 5 * 60_000
 /** The optimizer's state is saved after the step in progress, which may be this many times slower than the last. */
 const stepFactor = 4
