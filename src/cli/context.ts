@@ -15,3 +15,6 @@ export interface CommandContext {
 
 /** The exit code of the program, as returned by a command. */
 export type ExitCode = number
+
+/** The first argument of a process that runs a peer for another command. The peer's name follows, for tools like `ps`. */
+export const PEER_PROCESS = 'peer-process'

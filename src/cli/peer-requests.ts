@@ -7,7 +7,7 @@ import { type LockHolder, lockHolder } from '../peer/store/folder-lock.js'
 import { groupPaths, type PeerPaths, peerPaths, runPaths } from '../peer/store/run-paths.js'
 import { errorCode, storeError } from '../peer/store/store-error.js'
 import { commandLine } from './command-line.js'
-import { resumeArguments } from './launch/resumed-options.js'
+import { resumeArguments } from './launch/resume-command.js'
 import { loadSavedOptions } from './launch/saved-options.js'
 
 const everyMs = 100

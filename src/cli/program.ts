@@ -4,6 +4,7 @@ import { Command, Help, Option } from 'commander'
 import { packageVersion } from '../base/node/program-version.js'
 import { exampleModel, programName } from './command-line.js'
 import type { CommandContext, ExitCode } from './context.js'
+import { PEER_PROCESS } from './context.js'
 import { groupedHelp } from './help/help-groups.js'
 import { manualHelp } from './help/manual.js'
 import { shortenHelp, whereToReadOn } from './help/short-help.js'
@@ -53,6 +54,7 @@ export async function runCommandLine(args: readonly string[], context: CommandCo
   let code: ExitCode = 0
   let isVerbose = false
   try {
+    if (args[0] === PEER_PROCESS) return await (await import('./launch/peer-process.js')).runPlan(context)
     const { own, command } = splitAtMark(args)
     isVerbose = own.includes('--verbose')
     const program = await buildProgram(own, context, (result) => {

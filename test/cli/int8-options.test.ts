@@ -7,8 +7,9 @@ import { Command } from 'commander'
 import { UserError } from '../../src/base/user-error.js'
 import { addUp } from '../../src/cli/commands/up.js'
 import type { CommandContext } from '../../src/cli/context.js'
-import { peerArguments } from '../../src/cli/launch/peer-arguments.js'
-import type { RunOptions } from '../../src/cli/options/run-options.js'
+import type { Io } from '../../src/cli/io.js'
+import { planLaunch } from '../../src/cli/launch/launch-plan.js'
+import { localPeer } from '../../src/cli/launch/peer-plan.js'
 import type { Dataset } from '../../src/peer/dataset/dataset.js'
 import type { PeerOptions } from '../../src/peer/options/peer-options.js'
 import { trainerSetup } from '../../src/peer/setup.js'
@@ -34,45 +35,32 @@ describe('Int8 products follow the command line', () => {
     ;({ model } = await withAdapters(whole, { baseBits: 4 }))
   })
 
-  const ofJoin = (...flags: string[]) => [
-    'join',
-    '/ip4/127.0.0.1/tcp/1',
-    '--name',
-    'ada',
-    '--out',
-    newFolder(),
-    ...flags,
-  ]
+  const common = ['--engine', 'onnx-cpu', '--threads', '1']
 
-  /** The command that `up` runs for the first of these peers. */
-  function ofUp(local: readonly string[], ...flags: string[]): string[] {
-    const program = new Command()
-    addUp(program, {} as CommandContext, () => {})
-    const [command] = program.commands
-    command.parseOptions(flags)
-    const invocation = { command, operands: ['solo'], options: command.opts<RunOptions>() }
-    return peerArguments(invocation, local[0], newFolder(), local, false).filter(
-      (one) => one !== '--report-to-parent',
-    )
-  }
-
-  /** No peer is started. @param usable memory of the machine that plans may take */
-  async function engineOf(args: readonly string[], usable = 1e10) {
+  async function ofJoin(...flags: string[]): Promise<PeerOptions> {
     let options: PeerOptions | undefined
     const runPeer = async (given: PeerOptions) => {
       options = given
       throw new UserError('usage', 'only the options are needed', 'go on')
     }
-    const { stderr } = await answer([...args, '--engine', 'onnx-cpu', '--threads', '1'], {
-      loadPeer: async () => runPeer,
-    })
+    const args = ['join', '/ip4/127.0.0.1/tcp/1', '--name', 'ada', '--out', newFolder(), ...common, ...flags]
+    const { stderr } = await answer(args, { loadPeer: async () => runPeer })
+    return options ?? assert.fail(stderr)
+  }
+
+  /** What `up` plans for the first of these peers. */
+  async function ofUp(local: readonly string[], ...flags: string[]): Promise<PeerOptions> {
+    const program = new Command()
+    addUp(program, {} as CommandContext, () => {})
+    const [command] = program.commands
+    command.parseOptions([...common, ...flags])
+    return { ...localPeer(await planLaunch(command, 'solo', {} as Io), local[0], local), folder: newFolder() }
+  }
+
+  /** No peer is started. @param usable memory of the machine that plans may take */
+  async function engineOf(options: Promise<PeerOptions>, usable = 1e10) {
     const figures = { model, shardSizes: [1], scheduleSteps: [1], tokensPerStep: 2 }
-    const setup = trainerSetup(
-      { run, allowsInt8: true },
-      {} as Dataset,
-      figures,
-      options ?? assert.fail(stderr),
-    )
+    const setup = trainerSetup({ run, allowsInt8: true }, {} as Dataset, figures, await options)
     const machine = {
       platform: 'linux',
       main: () => usable,

@@ -66,7 +66,6 @@ describe('A peer on the command line', () => {
       listen: ['/ip4/0.0.0.0/tcp/4001'],
       announce: ['/dns4/attic.example.org/tcp/4001'],
       slowdown: 2,
-      sharedLine: null,
       microBatch: 4,
       model: null,
       paceChanges: [],

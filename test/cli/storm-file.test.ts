@@ -86,8 +86,8 @@ describe('skein up with faults', () => {
     assert.equal(code, 0, stdout + stderr)
     const killed = /(storm-[ab]) +FAULT: killed, restarts in 0\.1 s/.exec(stdout)?.[1]
     assert.ok(killed !== undefined, stdout)
-    const starts = stdout.split('\n').filter((line) => line.includes(`${killed}   warning: arguments`))
-    assert.match(starts.at(-1) ?? '', /"--resume"/)
+    const starts = stdout.split('\n').filter((line) => line.includes(`${killed}   warning: options`))
+    assert.match(starts.at(-1) ?? '', /"resume":true/)
     assert.match(stdout, /^faults injected +1: kill 1$/m)
     assert.match(stdout, /^kept +at most one leader per term$/m)
     const fault = eventsOf(stdout).find(({ type }) => type === 'fault')
@@ -100,10 +100,10 @@ describe('skein up with faults', () => {
     const { code, stdout, stderr } = await up(fileOf(['storm-a', 'storm-b', 'storm-c'], faults))
     assert.equal(code, 0, stdout + stderr)
     const calls = ['a', 'b', 'c'].map((name) => {
-      const text = new RegExp(`storm-${name} +warning: arguments (.*)$`, 'm').exec(stdout)?.[1] ?? '[]'
-      const args = JSON.parse(text) as string[]
-      assert.ok(args.includes('--only-bootstrap'))
-      return args.flatMap((arg, at) => (args[at - 1] === '--bootstrap' ? [arg] : []))
+      const text = new RegExp(`storm-${name} +warning: options (.*)$`, 'm').exec(stdout)?.[1] ?? '[]'
+      const { bootstrap, announce, mdns } = JSON.parse(text)
+      assert.deepEqual([announce, mdns], [[], false])
+      return bootstrap as string[]
     })
     assert.deepEqual(
       calls.map((addresses) => addresses.length),
@@ -121,7 +121,7 @@ describe('skein up with faults', () => {
     const { stdout } = await running.ended
     // The file has no list of peers in which to set a key.
     assert.doesNotMatch(stdout, /"peers\./)
-    assert.equal(stdout.match(/"--listen","\/ip4\/127\.0\.0\.1\/tcp\/\d+"/g)?.length, 2)
+    assert.equal(stdout.match(/"listen":\["\/ip4\/127\.0\.0\.1\/tcp\/\d+"/g)?.length, 2)
   })
 
   it('exits with 1 and names the promise if one was broken', async () => {

@@ -5,7 +5,6 @@ import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { sha256 } from '../../src/base/node/sha256.js'
 import { parseLifetime } from '../../src/cli/commands/ticket.js'
-import { inheritedTickets, splitBootstrap } from '../../src/cli/launch/inherited-tickets.js'
 import { generateIdentity, identityOf } from '../../src/network/identity.js'
 import { saveGenesis } from '../../src/peer/join/founding.js'
 import { lockPeer } from '../../src/peer/store/folder-lock.js'
@@ -14,7 +13,7 @@ import type { PeerStatus } from '../../src/protocol/ports/status.js'
 import { type Genesis, genesisText, runIdOf } from '../../src/protocol/swarmfile/genesis.js'
 import { runSchema } from '../../src/protocol/swarmfile/run-schema.js'
 import { limitsOf } from '../../src/protocol/wire/certificates.js'
-import { isTicket, readTicket, writeTicket } from '../../src/protocol/wire/ticket.js'
+import { isTicket, readTicket } from '../../src/protocol/wire/ticket.js'
 import { answer } from './answers.js'
 import { Workplace } from './processes.js'
 
@@ -211,15 +210,5 @@ describe('The lifetime of a ticket', () => {
     ])
     for (const wrong of ['', '7', '0d', '-1h', '1.5h', '7w', '100000d'])
       assert.throws(() => parseLifetime(wrong))
-  })
-})
-
-describe('The targets that a forked peer should dial', () => {
-  it('are passed on the command line if they are addresses, and in the environment if they are tickets', () => {
-    const ticket = writeTicket({ run: 'ab'.repeat(32) as never, name: 'x', addresses, invitation: null })
-    const { args, env } = splitBootstrap([ticket, '/ip4/10.0.0.1/tcp/1', ticket])
-    assert.deepEqual(args, ['--bootstrap', '/ip4/10.0.0.1/tcp/1'])
-    assert.deepEqual(inheritedTickets(env), [ticket, ticket])
-    assert.deepEqual(inheritedTickets(splitBootstrap([]).env), [])
   })
 })

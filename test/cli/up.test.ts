@@ -17,20 +17,20 @@ describe('skein up', () => {
   /** For tests with Ctrl-C and closed outputs. */
   const started = (peers: readonly string[], run = '', ...args: string[]) =>
     start(withFakes, given(peers, run, args), place.folder)
-  const argumentsOf = (stdout: string, name: string): string[] =>
-    JSON.parse(new RegExp(`^ *\\S+ +${name} +warning: arguments (.*)$`, 'm').exec(stdout)?.[1] ?? '[]')
+  const optionsOf = (stdout: string, name: string) =>
+    JSON.parse(new RegExp(`^ *\\S+ +${name} +warning: options (.*)$`, 'm').exec(stdout)?.[1] ?? '[]')
 
   it('starts the founder first, gives its address to the others, and exits with 0 at the end of the run', async () => {
     const reach = ['--listen', '0.0.0.0:4701', '--upnp']
     const { code, stdout } = await up(['finish-a', 'finish-b', 'finish-c'], '', '--seed', '5', ...reach)
     assert.equal(code, 0, stdout)
-    assert.ok(!argumentsOf(stdout, 'finish-a').includes('--bootstrap'))
+    assert.deepEqual(optionsOf(stdout, 'finish-a').bootstrap, [])
     for (const [name, port] of Object.entries({ 'finish-b': 4702, 'finish-c': 4703 })) {
-      const args = argumentsOf(stdout, name)
-      assert.equal(args[args.indexOf('--listen') + 1], `/ip4/0.0.0.0/tcp/${port}`)
-      assert.ok(args.includes('--upnp'))
-      assert.equal(args[args.indexOf('--bootstrap') + 1], '/fake/finish-a')
-      assert.ok(args.includes('run.seed=5'))
+      const { listen, upnp, bootstrap, seed } = optionsOf(stdout, name)
+      assert.deepEqual(
+        [listen, upnp, bootstrap, seed],
+        [[`/ip4/0.0.0.0/tcp/${port}`], true, ['/fake/finish-a'], 5],
+      )
     }
     assert.match(stdout, /run folder +\S*runs\/fake/)
     assert.match(stdout, /next: .* sample /)
@@ -83,7 +83,7 @@ describe('skein up', () => {
 
   it('prints how to start again if it is stopped before the run is founded', async () => {
     const running = begin(given(['shy-a']), here)
-    await running.shows('arguments')
+    await running.shows('options')
     process.emit('SIGINT')
     const { stdout } = await running.ended
     assert.match(stdout, /next: .* up fake\.yaml\n/)

@@ -1,14 +1,19 @@
 // Runs a swarm of real processes in a temporary folder, for a bench to observe.
-import { mkdtempSync, writeFileSync } from 'node:fs'
+import { mkdtempSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
 import { readRecords } from '../../lab/faults/event-file.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import type { RunRecord } from '../../protocol/records.js'
-import { splitBootstrap } from '../launch/inherited-tickets.js'
+import { parseSwarmFile } from '../../protocol/swarmfile/parse.js'
+import { PEER_PROCESS } from '../context.js'
+import { encodePlan, localPeer } from '../launch/peer-plan.js'
+import { addNetworkOptions } from '../options/network-options.js'
+import { addRunOptions, type RunOptions } from '../options/run-options.js'
 import { startChild } from '../supervisor/child-process.js'
 import { Supervisor, type SwarmEnd } from '../supervisor/supervisor.js'
 
@@ -47,19 +52,23 @@ export class BenchSwarm {
   readonly #folder = mkdtempSync(join(tmpdir(), 'skein-bench-'))
 
   constructor({ script, file, record, note }: BenchSwarmOptions) {
-    const path = join(this.#folder, 'bench.yaml')
     // JSON is YAML.
-    writeFileSync(path, JSON.stringify({ name: 'bench', ...file }))
-    const own = ['--report-to-parent', '--engine', 'onnx-cpu', '--threads', '1', '--out', this.#run]
+    const swarm = parseSwarmFile(JSON.stringify({ name: 'bench', ...file }), 'bench.yaml')
+    const options = {
+      ...addNetworkOptions(addRunOptions(new Command()), '').opts<RunOptions>(),
+      engine: 'onnx-cpu',
+      threads: 1,
+    }
     this.supervisor = new Supervisor({
       peers: benchPeers,
       founder: benchPeers[0],
       startPeers: benchPeers.length,
-      start: (name, bootstrap, again, listener) => {
-        const { args: addressArgs, env } = splitBootstrap(bootstrap)
-        const resume = again ? ['--resume'] : []
-        const args = ['peer', path, '--name', name, ...own, ...addressArgs, ...resume]
-        return startChild(script, args, listener, null, { env })
+      start: (name, bootstrap, resume, listener) => {
+        const plan = { swarm, options: { ...options, resume }, typedStop: [], beganMs: Date.now() }
+        const peer = { ...localPeer(plan, name, benchPeers, bootstrap), folder: this.#run }
+        return startChild(script, [PEER_PROCESS, name], listener, null, {
+          input: encodePlan({ kind: 'child', peer }),
+        })
       },
       record,
       note,

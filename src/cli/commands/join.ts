@@ -7,11 +7,9 @@ import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
 import { joinRequestOf } from '../../peer/join/join-request.js'
 import { restoreStage } from '../../peer/join/stage-folders.js'
-import { checkDeadline, requestedEnd } from '../../peer/options/deadline.js'
-import type { PeerOptions } from '../../peer/options/peer-options.js'
-import { resolveOptions } from '../../peer/options/resolve.js'
+import { checkDeadline } from '../../peer/options/deadline.js'
 import { peerPaths } from '../../peer/store/run-paths.js'
-import { isLoopbackOnly, relayOn } from '../../protocol/ports/paths.js'
+import { relayOn } from '../../protocol/ports/paths.js'
 import { hasLayout, layoutArguments } from '../../protocol/swarmfile/data-layout.js'
 import { parsePeerSettings } from '../../protocol/swarmfile/peer-settings.js'
 import { cleanLines } from '../../views/format/format.js'
@@ -19,6 +17,7 @@ import { resumeCommand } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { checkNotJoined } from '../duplicate-join.js'
 import { keepHeapSmall } from '../launch/gc-tuning.js'
+import { joiningPeer } from '../launch/peer-plan.js'
 import { runAndShow } from '../launch/peer-run.js'
 import { findResumedCorpus } from '../launch/resumed-corpus.js'
 import { announcedFolder } from '../launch/run-folder-note.js'
@@ -26,15 +25,8 @@ import { loadSavedOptions, saveOptions, withSavedOptions } from '../launch/saved
 import { peerNames } from '../local-peers.js'
 import { addNetworkOptions, addRole, type RoleOptions } from '../options/network-options.js'
 import { checkCommandIsTyped } from '../options/own-command.js'
-import {
-  addBootstrap,
-  addRunOptions,
-  optionFor,
-  type RunOptions,
-  threadsFor,
-} from '../options/run-options.js'
+import { addBootstrap, addRunOptions, optionFor, type RunOptions } from '../options/run-options.js'
 import { readTarget, readTargets } from '../options/targets.js'
-import { assignedStage } from '../stay/peer-process.js'
 import { addStayOptions, checkStayOptions, type StayOptions, stayFolder } from '../stay/stay-options.js'
 import { relayFor } from './relay.js'
 
@@ -91,9 +83,7 @@ async function join(
   target: string | undefined,
   command: Command,
 ): Promise<ExitCode> {
-  const assigned = assignedStage(context.io.env)
-  const options =
-    assigned === null ? await optionsOf(context, command, target) : command.optsWithGlobals<JoinOptions>()
+  const options = await optionsOf(context, command, target)
   checkStayOptions(options)
   if (target === undefined && !(options.resume && options.out !== undefined))
     throw new UserError(
@@ -116,10 +106,10 @@ async function join(
   checkDeadline(options, [], Date.now())
   const own = parsePeerSettings(options.set)
   const targets = target === undefined ? [] : [target]
-  const place = assigned?.ticket ?? readTargets([...targets, ...options.bootstrap])
+  const place = readTargets([...targets, ...options.bootstrap])
   if (options.role === 'relay')
     return relayFor(context, options, own.listen, [...options.relay, ...place.addresses.flatMap(relayOn)])
-  const shared = resolveOptions(options, own)
+  const joining = joiningPeer({ ...options, role: options.role }, place)
   const request = {
     name: (target === undefined ? null : readTarget(target).name) ?? 'joined',
     out: options.out ?? null,
@@ -131,55 +121,18 @@ async function join(
     // Before the network's modules are loaded, which would make the heap grow.
     const collectGarbage = keepHeapSmall()
     const { stay } = await import('../stay/stay.js')
-    return stay(context, {
-      command,
-      options: { ...options, role: options.role },
-      folder,
-      name,
-      origin,
-      place,
-      shared,
-      collectGarbage,
-    })
+    const chosen = { ...options, role: options.role }
+    return stay(context, { options: chosen, folder, name, origin, place, shared: joining, collectGarbage })
   }
-  if (!options.resume)
-    await checkNotJoined(joinRequestOf({ ...shared, run: place.run, bootstrap: place.addresses }), options)
+  if (!options.resume) await checkNotJoined(joinRequestOf(joining), options)
   const folder = announcedFolder(context.io, request)
   const name = given ?? (options.resume ? previousName(folder) : defaultName())
-  const peer: PeerOptions = {
-    ...shared,
-    for: null,
-    until: requestedEnd(shared, Date.now()),
-    swarm: null,
-    name,
-    founder: false,
-    bootstrap: place.addresses,
-    run: place.run,
-    invitation: place.invitation,
-    ...(assigned && { checkedStage: assigned.stage }),
-    slowdown: own.slowdown,
-    folder,
-    threads: threadsFor(options.threads, 1),
-    // Nothing leaves this machine if the peer and the run that it calls are only on it.
-    mdns: place.addresses.length === 0 || ![...shared.listen, ...place.addresses].every(isLoopbackOnly),
-    role: options.role,
-    verbose: options.verbose,
-  }
   const invocation = { command, operands: targets, options: { ...options, name } }
   const toResume = () => resumeCommand(invocation, [], existsSync(folder) ? folder : null)
   // The ticket itself is a secret and not kept; the addresses in it are not.
   const lasting = { ...options, bootstrap: place.addresses }
-  const entered = () => {
-    if (assigned === null) saveOptions(peerPaths(folder, name).given, lasting)
-  }
-  return runAndShow(context, {
-    peer,
-    json: options.json,
-    follow: options.follow,
-    web: options,
-    toResume,
-    entered,
-  })
+  const entered = () => saveOptions(peerPaths(folder, name).given, lasting)
+  return runAndShow(context, { peer: { ...joining, name, folder }, view: options, toResume, entered })
 }
 
 /** The options as given; with --resume, completed by those stored in the run folder. */

@@ -3,53 +3,32 @@
 import { existsSync } from 'node:fs'
 import { Command, Option } from 'commander'
 import { UserError } from '../../base/user-error.js'
-import { corpusCheck } from '../../data/corpus-check.js'
 import { cutsIn, faultsOf, supportedOn } from '../../lab/faults/schedule.js'
 import { checkTrainerOptions } from '../../peer/external/external-options.js'
-import { ticketForFounder } from '../../peer/join/founding.js'
 import { restoreStage } from '../../peer/join/stage-folders.js'
-import { checkDeadline, setsStopRule } from '../../peer/options/deadline.js'
-import { readPsk } from '../../peer/options/psk.js'
-import { certificateOf, checkLink, devicesOf } from '../../peer/options/resolve.js'
+import { requestedEnd } from '../../peer/options/deadline.js'
+import { devicesOf } from '../../peer/options/resolve.js'
 import { onStopRequest } from '../../peer/status/stop-requests.js'
 import { discardUnstarted } from '../../peer/store/run-folder.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
-import { readSwarmFile, readSwarmText } from '../../peer/swarm-source.js'
 import { silenceMs } from '../../protocol/core/deadlines.js'
-import { isExternal } from '../../protocol/swarmfile/external.js'
 import { LinkQueues } from '../../protocol/swarmfile/link-queues.js'
-import type { Checks } from '../../protocol/swarmfile/parse.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { packageInstallation } from '../../training/external/python.js'
 import { unseenSwarm } from '../../views/state/swarm-state.js'
-import {
-  afterMark,
-  argumentsFor,
-  commandWithColumns,
-  type Invocation,
-  resumeCommand,
-} from '../command-line.js'
+import { argumentsFor, commandWithColumns, resumeCommand } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
+import { PEER_PROCESS } from '../context.js'
 import { addHostsOption } from '../hosts/host-list.js'
 import type { PlanOptions } from '../hosts/host-plan.js'
 import type { HostedRun } from '../hosts/hosted-run.js'
-import { splitBootstrap } from '../launch/inherited-tickets.js'
-import { deadlineOptions, peerArguments, peerEnvironment, peerFlags } from '../launch/peer-arguments.js'
-import { announcedFolder } from '../launch/run-folder-note.js'
+import { folderFor, type LaunchPlan, planLaunch } from '../launch/launch-plan.js'
+import { encodePlan, localPeer, processSettings } from '../launch/peer-plan.js'
 import { saveOptions } from '../launch/saved-options.js'
-import { withStoredRun } from '../launch/stored-run.js'
-import { type UpOptions, upOptions } from '../launch/up-options.js'
 import { fromOption } from '../options/from-option.js'
 import { addNetworkOptions, SWARM_FILE_LISTEN_DEFAULT } from '../options/network-options.js'
 import { addRowOption } from '../options/row-option.js'
-import {
-  addDeadlineOptions,
-  addRunOptions,
-  addTicket,
-  assignmentsOf,
-  checkCluster,
-} from '../options/run-options.js'
-import { readTarget } from '../options/targets.js'
+import { addDeadlineOptions, addRunOptions, addTicket, type RunOptions } from '../options/run-options.js'
 import { emulationNote } from '../output/emulation-note.js'
 import { setRequest } from '../peer-requests.js'
 import { adviceOn } from '../supervisor/advice.js'
@@ -127,55 +106,26 @@ command reports which invariants held, and exits with 1 if any was violated.`,
 }
 
 async function start(context: CommandContext, command: Command, named?: string): Promise<ExitCode> {
-  const { file, original, options, typed, continued } = await upOptions(context, command, named)
+  const plan = await planLaunch(command, named, context.io)
   try {
-    return await up(context, { command, operands: [file], options }, typed, original, continued)
+    return await up(context, command, plan)
   } finally {
-    if (continued !== undefined) await restoreStage(continued)
+    if (plan.isNextStage) await restoreStage(plan.folder!)
   }
 }
 
-/**
- * @param typed assignments from this command line, without those stored in the folder
- * @param original the user's swarm file, to be remembered
- * @param continued the folder of the finished run whose next stage this is
- */
-async function up(
-  context: CommandContext,
-  invocation: Invocation<UpOptions & PlanOptions> & { readonly command: Command },
-  typed: readonly string[],
-  original: string | undefined,
-  continued: string | undefined,
-): Promise<ExitCode> {
-  const { operands, options } = invocation
-  const [file] = operands
-  checkDeadline(options, typed, Date.now())
-  const read = readSwarmFile(file, assignmentsOf(options), checksFor(options))
-  const source = { original, content: readSwarmText(file), corpus: read.run.data.corpus }
+async function up(context: CommandContext, command: Command, plan: LaunchPlan): Promise<ExitCode> {
   const { io } = context
-  const folderOf = ({ name }: SwarmFile) =>
-    announcedFolder(io, { name, out: options.out ?? null, resume: options.resume })
-  const before = options.resume ? folderOf(read) : null
-  const swarm = await withStoredRun(read, invocation, before, typed, (note) => io.stderr.write(`${note}\n`))
-  checkCluster(options.cluster, swarm)
-  checkReach(options, swarm, file)
-  checkLink(options)
-  checkTrainerOptions(
-    { ...options, corpus: options.corpus ?? null, ...devicesOf(options), role: 'replica' },
-    swarm.run,
-  )
-  // Each peer reads these again; checking here reports a mistake only once, and before a folder is created.
-  readPsk(options.psk)
-  certificateOf(options)
-  if (options.ticket !== undefined) readTarget(options.ticket)
+  const { file, swarm, options, source } = plan
+  checkOptions(plan)
   const listed = localPeers(swarm, file)
-  if (options.ticket !== undefined && !options.resume && swarm.peers[0].local)
-    throw ticketForFounder(swarm.peers[0].name)
-  const hosts = await prepareHosts(context, swarm, options, before ?? continued ?? null)
+  const hosts = await prepareHosts(context, swarm, options, plan.folder)
   const hosted = hosts?.peers ?? []
   const local = listed.filter((name) => !hosts?.has(name))
   const here = { ...options, ...hosts?.localOptions(options) }
-  const folder = before ?? continued ?? folderOf(swarm)
+  // Mistakes in the options are reported before a folder is created.
+  for (const name of local) localPeer({ ...plan, options: here }, name, local)
+  const folder = plan.folder ?? folderFor(swarm, options, io)
   if (!options.json && !options.resume) io.stderr.write(emulationNote(swarm))
   const known = swarm.peers.map(({ name, cluster }) => ({
     name,
@@ -186,7 +136,7 @@ async function up(
   const listen = here.listen.length > 0 ? here.listen : swarm.peers.flatMap((peer) => peer.listen)
   const page = await openPage(context.io, { ...options, listen, warmStart: swarm.run.warmStart }, folder)
   let isLinked = false
-  const withColumns = options.resume ? undefined : commandWithColumns(invocation.command)
+  const withColumns = options.resume ? undefined : commandWithColumns(command)
   const display = await Display.open(
     context.io,
     { ...options, withColumns, followed: options.follow ? local : [] },
@@ -197,9 +147,9 @@ async function up(
   await hosts?.open(folder, display)
   const faulty = await faultyRun(swarm, folder, display)
   const lines = new LinkQueues(swarm.links)
-  const toResume = (kept: boolean) => resumeCommand(invocation, [], kept ? folder : null)
+  const toResume = (kept: boolean) =>
+    resumeCommand({ command, operands: [file], options }, [], kept ? folder : null)
   const endingOf = deadlineOptions(options, swarm, local)
-  const typedStop = typed.filter(setsStopRule).flatMap((one) => ['--typed-stop', one])
   const supervisor = new Supervisor({
     peers: [...local, ...hosted.map(({ name }) => name)],
     hasHosts: hosts !== null,
@@ -208,24 +158,20 @@ async function up(
     start: (name, bootstrap, again, listener) => {
       if (hosts?.has(name))
         return hosts.start(name, bootstrap, { ...options, ...endingOf(name, again) }, listener)
-      const resume = options.resume || again
-      const given = options.ticket === undefined ? [] : [options.ticket]
-      const { args: calls, env } = splitBootstrap([...bootstrap, ...given, ...(hosts?.addressesToDial ?? [])])
-      const called = faulty?.connects === true ? faulty.argumentsFor(name) : calls
-      const own = peerArguments(
-        { ...invocation, options: { ...here, ...endingOf(name, again) } },
-        name,
-        folder,
-        local,
-        resume,
-      )
-      const echo = options.verbose ? (text: string) => void context.io.stderr.write(text) : null
+      const own = { ...here, ...endingOf(name, again), resume: options.resume || again }
+      const contacts = [...bootstrap, ...(hosts?.addressesToDial ?? [])]
+      const input = encodePlan({
+        kind: 'child',
+        peer: {
+          ...localPeer({ ...plan, options: own }, name, local, contacts),
+          folder,
+          ...faulty?.optionsFor(name),
+        },
+        ...(again && !options.resume && { restarted: { typedStop: plan.typedStop } }),
+      })
+      const echo = options.verbose ? (text: string) => void io.stderr.write(text) : null
       return withSharedLinks(lines, name, listener, (all) =>
-        startChild(context.script, [...own, ...typedStop, ...called, ...afterMark(options)], all, echo, {
-          // PyTorch would inherit it, and be slower.
-          env: { ...(isExternal(swarm.run) ? {} : peerEnvironment), ...env },
-          flags: peerFlags,
-        }),
+        startChild(context.script, [PEER_PROCESS, name], all, echo, { ...processSettings(swarm), input }),
       )
     },
     record: (record) => {
@@ -248,7 +194,7 @@ async function up(
   const end: SwarmEnd = error && ended.kind === 'finished' ? { kind: 'failed', error } : ended
   // The founder writes the genesis. If it runs on another machine, the local peers can resume without it.
   const kept =
-    continued !== undefined || !local.includes(swarm.peers[0].name) || existsSync(runPaths(folder).genesis)
+    plan.isNextStage || !local.includes(swarm.peers[0].name) || existsSync(runPaths(folder).genesis)
   if (!kept && !options.resume) discardUnstarted(folder)
   const verdict = (await faulty?.end()) ?? null
   try {
@@ -364,7 +310,7 @@ function localPeers(swarm: SwarmFile, file: string): readonly string[] {
 }
 
 /** @throws UserError if other machines should reach peers that are cut off from each other on purpose */
-function checkReach(options: UpOptions, { faults }: SwarmFile, file: string): void {
+function checkReach(options: RunOptions, { faults }: SwarmFile, file: string): void {
   const [option] = argumentsFor(addNetworkOptions(new Command(), SWARM_FILE_LISTEN_DEFAULT), options)
   if (option === undefined || faults === undefined || cutsIn(faults) === 0) return
   const changes = [
@@ -378,9 +324,22 @@ function checkReach(options: UpOptions, { faults }: SwarmFile, file: string): vo
   )
 }
 
-/** The founder of a run needs its text; others can fetch it from members. */
-function checksFor({ corpus, resume, ticket }: UpOptions): Checks {
-  const ofText = corpusCheck()
-  const founds = corpus === undefined && !resume && ticket === undefined
-  return (swarm) => (founds && swarm.peers[0].local ? ofText(swarm) : [])
+/** The checks that take no time come before those of the hosts. @throws UserError */
+function checkOptions({ options, swarm, file }: LaunchPlan): void {
+  checkReach(options, swarm, file)
+  checkTrainerOptions(
+    { ...options, corpus: options.corpus ?? null, ...devicesOf(options), role: 'replica' },
+    swarm.run,
+  )
+}
+
+/**
+ * `--for` and `--until` for each start of a peer. A new run has its end from the founder. Otherwise all peers ask for
+ * the same instant, however late they start.
+ */
+function deadlineOptions(options: RunOptions, { peers: [founder] }: SwarmFile, local: readonly string[]) {
+  const founds = !options.resume && local.includes(founder.name)
+  const until = founds ? undefined : (requestedEnd(options, Date.now()) ?? undefined)
+  return (name: string, again: boolean) =>
+    founds && name === founder.name && !again ? {} : { for: undefined, until }
 }

@@ -23,6 +23,7 @@ import { isLocalCorpus } from '../../data/corpus-check.js'
 import { replaceFile } from '../../peer/status/replace-file.js'
 import { lockHolder } from '../../peer/store/folder-lock.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
+import { PEER_PROCESS } from '../context.js'
 import type { ChildMessage } from '../supervisor/child-channel.js'
 import type { ChildSignal } from '../supervisor/child-process.js'
 import { ALL_STOP, hostFiles, type PeerPlace } from './host-files.js'
@@ -112,8 +113,8 @@ export async function start(id: string, order: PeerOrder): Promise<Cursor> {
   enter(order.cwd)
   const cursor = endOf(runPaths(files.folder).events)
   const output = openSync(files.output, 'w')
-  const script = fileURLToPath(new URL('host-peer.js', import.meta.url))
-  const peer = spawn(process.execPath, [...order.flags, script, order.name], {
+  const script = fileURLToPath(new URL('main.js', import.meta.url))
+  const peer = spawn(process.execPath, [...order.flags, script, PEER_PROCESS, order.name], {
     detached: true,
     env: { ...order.env, ...process.env },
     stdio: ['pipe', output, output],
@@ -123,8 +124,8 @@ export async function start(id: string, order: PeerOrder): Promise<Cursor> {
   const pid = peer.pid as number
   const started: PeerProcess = { start: id, pid, identity: processIdentity(pid), scope: pidScope(), cursor }
   replaceFile(files.process, JSON.stringify(started))
-  // The order has the ticket, so it goes neither on the command line nor on the disk. `poll` reports an early exit.
-  peer.stdin?.on('error', () => {}).end(JSON.stringify(order))
+  // `poll` reports an early exit.
+  peer.stdin?.on('error', () => {}).end(order.plan)
   return cursor
 }
 

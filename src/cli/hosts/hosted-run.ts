@@ -138,9 +138,9 @@ export class HostedRun {
     const { folder, display, events, beganMs } = this.#session!
     const { host, route } = check
     this.#ticket = contacts.find(isTicket) ?? this.#ticket
-    const run = `${this.swarm.name}-${readTicket(this.#ticket).run.slice(0, 8)}`
+    const order = orderFor(this.swarm, options, peer, this.#contactOf(check, name), Date.now() - beganMs)
     const record = (mayBeRunning: boolean) => {
-      this.#records.set(name, { host, name, run, mayBeRunning })
+      this.#records.set(name, { host, name, run: order.run, mayBeRunning })
       saveHostRecords(folder, [...this.#records.values()])
     }
     record(true)
@@ -153,11 +153,7 @@ export class HostedRun {
     )
     let session: string | undefined
     const remote = new RemotePeer({
-      order: {
-        ...orderFor(this.swarm, options, peer, Date.now() - beganMs),
-        ...this.#contactOf(check, name),
-        run,
-      },
+      order,
       // The member may come later in the list, which the supervisor starts in one go.
       turn: Promise.resolve().then(() =>
         route?.kind === 'through' ? this.#answering.get(route.member) : undefined,

@@ -3,15 +3,14 @@
 import { readFileSync } from 'node:fs'
 import { isHubReference } from '../../data/hub/reference.js'
 import { isOwnCorpus, portableRun } from '../../peer/join/founding.js'
-import type { PeerOptions } from '../../peer/options/peer-options.js'
-import { readPsk } from '../../peer/options/psk.js'
-import type { GivenOptions } from '../../peer/options/table.js'
+import { resolveOptions } from '../../peer/options/resolve.js'
 import { layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import { emulated } from '../../protocol/swarmfile/devices.js'
 import { isExternal, isLoop } from '../../protocol/swarmfile/external.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { PeerConfig, SwarmFile } from '../../protocol/swarmfile/schema.js'
-import { peerEnvironment, peerFlags } from '../launch/peer-arguments.js'
+import { readTicket } from '../../protocol/wire/ticket.js'
+import { encodePlan, processSettings } from '../launch/peer-plan.js'
 import type { RunOptions } from '../options/run-options.js'
 import type { PeerPlace } from './host-files.js'
 
@@ -22,17 +21,10 @@ export interface Contact {
   readonly listen: readonly string[]
 }
 
-export interface PeerOrder extends PeerPlace, Contact, Pick<PeerOptions, 'role' | 'verbose'> {
-  readonly swarm: SwarmFile
-  readonly options: GivenOptions & Pick<PeerOptions, 'command'>
-  readonly speed: ReturnType<typeof emulated>
-  /** The contents of the key of a private network, and of the file of a custom model, in base64. */
-  readonly psk?: string
-  readonly model?: string
-  /** For its process. */
+export interface PeerOrder extends PeerPlace, ReturnType<typeof processSettings> {
+  /** The encoded plan of the peer. */
+  readonly plan: string
   readonly cwd: string
-  readonly flags: readonly string[]
-  readonly env: Readonly<Record<string, string>>
 }
 
 export interface HostedPeer {
@@ -69,8 +61,9 @@ export function orderFor(
   swarm: SwarmFile,
   options: RunOptions,
   peer: HostedPeer,
+  { ticket, bootstrap, listen }: Contact,
   ageMs: number,
-): Omit<PeerOrder, keyof Contact | 'run'> {
+): PeerOrder {
   const { name, cluster, isHolder } = peer
   const { run, peers } = swarm
   const own: PeerConfig = peers.find((one) => one.name === name) ?? {
@@ -85,23 +78,27 @@ export function orderFor(
   const layout = isPrivate(run) ? layoutOf(run.data) : {}
   const { threads, microBatch = own.microBatch, maxMemory, int8, engine, device, command } = options
   const { maxUpload, maxDownload, allowSleep, stopAfter, until } = options
-  const psk = readPsk(options.psk)
-  return {
-    name,
-    role: isHolder ? 'holder' : 'replica',
-    verbose: options.verbose,
-    swarm: { ...swarm, run: { ...run, data: { ...portableRun(run).data, ...layout }, warmStart } },
-    options: {
-      ...{ cluster, maxUpload, maxDownload, allowSleep, stopAfter, until },
-      relay: [...swarm.relays, ...options.relay],
-      ...(!isHolder && { threads, microBatch, maxMemory, int8, engine, device, command, corpus, ...layout }),
-      ...(isExternal(run) && model !== undefined && !isHubReference(model) && { model }),
-    },
-    speed: emulated({ ...swarm, peers: [...peers, own] }, own, ageMs),
-    psk: psk === null ? undefined : Buffer.from(psk).toString('base64'),
-    model: run.model.module && readFileSync(run.model.module, 'base64'),
-    cwd: process.cwd(),
-    flags: peerFlags,
-    env: isExternal(run) ? {} : peerEnvironment,
+  const given = {
+    ...{ cluster, maxUpload, maxDownload, allowSleep, stopAfter, until, psk: options.psk },
+    relay: [...swarm.relays, ...options.relay],
+    ...(!isHolder && { microBatch, maxMemory, int8, engine, device, command, corpus, ...layout }),
+    ...(isExternal(run) && model !== undefined && !isHubReference(model) && { model }),
   }
+  const { run: id, invitation } = readTicket(ticket)
+  const place = { name, run: `${swarm.name}-${id.slice(0, 8)}` }
+  const plan = encodePlan({
+    kind: 'host',
+    run: place.run,
+    threads: isHolder ? undefined : threads,
+    model: run.model.module === undefined ? undefined : readFileSync(run.model.module),
+    peer: {
+      ...resolveOptions(given, { listen }),
+      ...emulated({ ...swarm, peers: [...peers, own] }, own, ageMs),
+      ...{ name, bootstrap, run: id, invitation, founder: false, mdns: true, folder: '', threads: 1 },
+      role: isHolder ? 'holder' : 'replica',
+      verbose: options.verbose,
+      swarm: { ...swarm, run: { ...run, data: { ...portableRun(run).data, ...layout }, warmStart } },
+    },
+  })
+  return { ...place, plan, cwd: process.cwd(), ...processSettings(swarm) }
 }

@@ -11,19 +11,18 @@ import { readStatus } from '../../peer/status/last-status.js'
 import { lockHolder } from '../../peer/store/folder-lock.js'
 import { peerPaths, runPaths, textsBeside } from '../../peer/store/run-paths.js'
 import { StoreError } from '../../peer/store/store-error.js'
-import { readSwarmFile } from '../../peer/swarm-source.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import { layoutOf, splitKeys, withoutLayout } from '../../protocol/swarmfile/data-layout.js'
 import { canHaveStages, type Genesis, stageOf } from '../../protocol/swarmfile/genesis.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { clean } from '../../views/format/format.js'
 import { commandLine } from '../command-line.js'
 import type { Io } from '../io.js'
 import { assignmentsFrom } from '../options/from-option.js'
-import { assignmentsOf, type RunOptions } from '../options/run-options.js'
+import type { RunOptions } from '../options/run-options.js'
 import { logOwnerOf } from '../recovery-target.js'
 import { endOfRun } from '../supervisor/previous-events.js'
-import type { StartOptions } from './resumed-options.js'
 
 /** The founder's ledger; null unless the founder is in this folder, and stopped. Damage is left to the peer, which may recover. */
 async function founderLedger(
@@ -77,12 +76,12 @@ const ofEarlierModel = /^\s*run\.(warmStart|data\.tokenizer)\s*=/
  */
 export async function beginNextStage<Options extends RunOptions & { readonly newData?: true }>(
   folder: string,
-  resumed: StartOptions<Options>,
+  file: string,
+  { run, peers }: SwarmFile,
+  options: Options,
   io: Io,
 ): Promise<Options | null> {
   const genesis = await loadGenesis(runPaths(folder).genesis)
-  const { file, options } = resumed
-  const { run, peers } = readSwarmFile(file, assignmentsOf(options))
   // Reading the ledger takes a pass over the snapshot, which an ordinary resume can do without.
   const endReason = async () =>
     readStatus(peerPaths(folder, peers[0].name).status)?.finished ?? endOfRun(folder)

@@ -8,14 +8,13 @@ import { checkGroupRun, hasGroup } from '../../peer/group/founder-files.js'
 import { loadGenesis } from '../../peer/join/founding.js'
 import { archiveRun, restoreStage } from '../../peer/join/stage-folders.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
-import { readSwarmFile } from '../../peer/swarm-source.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
+import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { clean } from '../../views/format/format.js'
 import { commandLine } from '../command-line.js'
 import type { Io } from '../io.js'
 import { founderIn } from '../local-peers.js'
-import { assignmentsOf, type RunOptions } from '../options/run-options.js'
-import type { StartOptions } from './resumed-options.js'
+import type { RunOptions } from '../options/run-options.js'
 import { loadSavedOptions } from './saved-options.js'
 
 interface Founder {
@@ -57,11 +56,11 @@ const networkOptions = ['listen', 'announce', 'relay', 'upnp', 'psk', 'tlsCertif
 /** Archives the folder's run. The caller has to restore it unless the new one begins. */
 export async function beginOfferedRun<Options extends RunOptions>(
   { folder, name, genesis }: Founder,
-  asked: StartOptions<Options>,
+  { run, peers }: SwarmFile,
+  options: Options,
   command: Command,
   io: Io,
-): Promise<StartOptions<Options> & { readonly continued: string }> {
-  const { run, peers } = readSwarmFile(asked.file, assignmentsOf(asked.options))
+): Promise<Options> {
   checkGroupRun(run, '--offer')
   const saved = loadSavedOptions(runPaths(folder).given) ?? loadSavedOptions(peerPaths(folder, name).given)
   const network = Object.entries(saved?.options ?? {}).filter(
@@ -78,6 +77,5 @@ export async function beginOfferedRun<Options extends RunOptions>(
     return hasMoved ? [`${key}=${JSON.stringify(now)}`] : []
   })
   io.stderr.write(`this run is offered to your group; the previous one moves to ${clean(previous)}\n`)
-  const options = { ...asked.options, ...Object.fromEntries(network), set: [...asked.options.set, ...moved] }
-  return { ...asked, options, continued: folder }
+  return { ...options, ...Object.fromEntries(network), set: [...options.set, ...moved] }
 }

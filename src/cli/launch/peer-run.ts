@@ -1,4 +1,4 @@
-// Runs a peer in this process: for `peer` and `join`, and in the processes that `up` forks.
+// Runs a peer in this process: for `peer` and `join`, and in the processes that other commands start.
 
 import { UserError } from '../../base/user-error.js'
 import { allStop, type PeerOptions, type PeerOutcome } from '../../peer/options/peer-options.js'
@@ -12,28 +12,33 @@ import { unseenSwarm } from '../../views/state/swarm-state.js'
 import { diagnosticLog } from '../../views/terminal/diagnostics.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { adviceOn } from '../supervisor/advice.js'
-import { failedMessage, onAllStop, sendToParent } from '../supervisor/child-channel.js'
+import {
+  type ChildMessage,
+  failedMessage,
+  onAllStop,
+  onParentGone,
+  sendToParent,
+} from '../supervisor/child-channel.js'
 import { Display } from '../supervisor/display.js'
 import { ASKED_TO_STOP, INTERRUPTED, onInterrupt, STOPPING } from '../supervisor/interrupts.js'
-import { linkNote, openPage, type WebOptions } from '../supervisor/live-page.js'
+import { linkNote, openPage } from '../supervisor/live-page.js'
 import { afterRunCommands } from '../supervisor/next-commands.js'
 import { withPreviousEvents } from '../supervisor/previous-events.js'
 import { CUT_SHORT, ShutdownTimeout } from '../supervisor/shutdown-timeout.js'
+import type { ViewOptions } from './peer-plan.js'
 
 export interface PeerRunOptions {
   readonly peer: PeerOptions
-  readonly json: boolean
-  readonly follow?: boolean
-  readonly web: WebOptions
+  readonly view: ViewOptions
   /** Returns the command line that resumes this peer; called after it has stopped. */
   readonly toResume: () => string
   /** Called when the peer has entered its run. */
-  readonly entered: () => void
+  readonly entered?: () => void
 }
 
 /** Runs a peer until it ends, and displays its progress. */
 export async function runAndShow(context: CommandContext, options: PeerRunOptions): Promise<ExitCode> {
-  const { peer, json, toResume, entered, web } = options
+  const { peer, view, toResume, entered } = options
   const { verbose, name, folder } = peer
   const runPeer = await context.loadPeer()
   const known = peer.swarm?.peers ?? []
@@ -43,11 +48,11 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
   const warmStart = peer.swarm?.run.warmStart
   const page = await openPage(
     context.io,
-    { ...web, resume, link, listen, warmStart, int8: int8 ?? undefined },
+    { ...view, resume, link, listen, warmStart, int8: int8 ?? undefined },
     folder,
   )
-  const followed = options.follow ? [name] : []
-  const display = await Display.open(context.io, { json, verbose, followed }, folder, state, page)
+  const followed = view.follow ? [name] : []
+  const display = await Display.open(context.io, { json: view.json, verbose, followed }, folder, state, page)
   const log = diagnosticLog(name, verbose ? 'debug' : 'silent')
   const stop = stopSignal({
     interrupted: () => display.note(STOPPING),
@@ -75,7 +80,7 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
       (record) => {
         log(record)
         stop.heard(record)
-        if (record.type === 'run-started') entered()
+        if (record.type === 'run-started') entered?.()
         display.record(record)
         const advice = adviceOn(record, { folder, local: [name], isJoiner: peer.swarm === null, toResume })
         if (advice !== null) display.note(advice)
@@ -102,27 +107,36 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
 }
 
 /** Runs a peer in a forked process, and sends everything that happens to the parent. */
-export async function runForParent(context: CommandContext, peer: PeerOptions): Promise<ExitCode> {
+export function runForParent(
+  context: CommandContext,
+  prepare: () => Promise<PeerOptions>,
+): Promise<ExitCode> {
   const stop = stopSignal()
-  // A peer must stop if its parent dies. Registered before the slow loading below.
-  process.once('disconnect', () => stop.abort())
+  onParentGone(() => stop.abort())
   onAllStop(() => stop.abort(allStop))
-  const runPeer = await context.loadPeer()
-  const log = diagnosticLog(peer.name, peer.verbose ? 'debug' : 'silent')
+  return runSupervised(context, prepare, stop, sendToParent)
+}
+
+/** Runs a peer without a display. Its records, and then its outcome or its error, go to `send`. */
+export async function runSupervised(
+  context: CommandContext,
+  prepare: () => Promise<PeerOptions>,
+  stop: StopSignal,
+  send: (message: ChildMessage) => Promise<void>,
+): Promise<ExitCode> {
   try {
-    const outcome = await runPeer(
-      peer,
-      (record) => {
-        log(record)
-        stop.heard(record)
-        void sendToParent({ kind: 'record', record })
-      },
-      stop.signal,
-    )
-    await sendToParent({ kind: 'outcome', outcome })
+    const [runPeer, peer] = await Promise.all([context.loadPeer(), prepare()])
+    const log = diagnosticLog(peer.name, peer.verbose ? 'debug' : 'silent')
+    const watch = (record: EventRecord) => {
+      log(record)
+      stop.heard(record)
+      void send({ kind: 'record', record })
+    }
+    const outcome = await runPeer(peer, watch, stop.signal)
+    await send({ kind: 'outcome', outcome })
     return exitCode(outcome)
   } catch (error) {
-    if (error instanceof UserError) await sendToParent(failedMessage(error))
+    if (error instanceof UserError) await send(failedMessage(error))
     throw error
   } finally {
     stop.done()

@@ -1,31 +1,14 @@
-// A machine that stays takes part in each run through a `skein join` of its own, whose end frees all its memory.
+// A machine that stays takes part in each run through a process of its own, whose end frees all its memory.
 
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { join, resolve } from 'node:path'
-import { type RunId, runId } from '../../base/ids.js'
+import type { PeerOptions } from '../../peer/options/peer-options.js'
 import { groupPaths } from '../../peer/store/run-paths.js'
-import { readTicket, type Ticket, writeTicket } from '../../protocol/wire/ticket.js'
 import type { CommandContext } from '../context.js'
+import { PEER_PROCESS } from '../context.js'
+import { encodePlan, type ViewOptions } from '../launch/peer-plan.js'
 import { INTERRUPTED } from '../supervisor/interrupts.js'
-
-/** Unlike a command line, the environment is hidden from other users. */
-const VARIABLE = 'SKEIN_ASSIGNED_STAGE'
-
-export interface AssignedStage {
-  readonly stage: RunId
-  readonly ticket: Ticket
-}
-
-/** Null unless this is such a process. If it is, it stops when its parent disconnects or dies. */
-export function assignedStage(env: NodeJS.ProcessEnv): AssignedStage | null {
-  if (env[VARIABLE] === undefined) return null
-  const stop = () => process.emit('SIGTERM', 'SIGTERM') || process.exit(INTERRUPTED)
-  if (process.connected) process.once('disconnect', stop)
-  else stop()
-  const [stage, ticket] = env[VARIABLE].split(' ')
-  return { stage: runId(stage), ticket: readTicket(ticket) }
-}
 
 /**
  * The founder chooses what is downloaded, and members can fetch it from this machine. So the peer gets neither the
@@ -49,12 +32,12 @@ export interface PeerProcess {
 /** It shares the terminal, so it shows the run itself, and gets Ctrl-C from there. */
 export function startPeerProcess(
   { script, io }: CommandContext,
-  folder: string,
-  args: readonly string[],
-  { stage, ticket }: AssignedStage,
+  peer: PeerOptions,
+  view: ViewOptions,
 ): PeerProcess {
-  const env = { ...isolatedEnvironment(io.env, folder), [VARIABLE]: `${stage} ${writeTicket(ticket)}` }
-  const child = fork(script, ['join', ...args], { env })
+  const env = isolatedEnvironment(io.env, peer.folder)
+  const child = fork(script, [PEER_PROCESS, peer.name], { env, stdio: ['pipe', 'inherit', 'inherit', 'ipc'] })
+  child.stdin?.on('error', () => {}).end(encodePlan({ kind: 'stay', peer, view }))
   return {
     pid: child.pid,
     ended: once(child, 'exit').then(([code, signal]) =>

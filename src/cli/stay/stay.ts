@@ -1,7 +1,6 @@
 // `skein join --stay`: waits for the founder's runs, and takes part in each one that fits this machine.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Command } from 'commander'
 import { gigabytes } from '../../base/gigabytes.js'
 import type { RunId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
@@ -24,8 +23,9 @@ import type { Role } from '../../protocol/core/ledger/entries.js'
 import { compareStages, type Genesis, runIdOf, stageOf } from '../../protocol/swarmfile/genesis.js'
 import { covers, GROUP } from '../../protocol/wire/certificates.js'
 import { cleanLines } from '../../views/format/format.js'
-import { argumentsFor, commandLine } from '../command-line.js'
+import { commandLine } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
+import { joiningPeer } from '../launch/peer-plan.js'
 import { saveOptions } from '../launch/saved-options.js'
 import type { RunOptions } from '../options/run-options.js'
 import type { Target } from '../options/targets.js'
@@ -34,7 +34,6 @@ import { type PeerProcess, startPeerProcess } from './peer-process.js'
 import type { StayOptions } from './stay-options.js'
 
 export interface Stay {
-  readonly command: Command
   readonly options: RunOptions & StayOptions & { readonly role: Role }
   readonly shared: Pick<PeerOptions, 'psk' | 'maxMemory'>
   readonly folder: string
@@ -188,14 +187,15 @@ class Helper {
   }
 
   async #takePart({ genesis, addresses }: OfferedRun, stage: RunId, int8?: 'auto' | 'off'): Promise<void> {
-    const { command, options, folder, name, origin, place } = this.request
-    const { stay, hours, maxDisk, until, for: _, ...ofPeer } = options
-    const args = argumentsFor(command, { ...ofPeer, int8, bootstrap: [], name, out: folder, resume: true })
-    if (options.verbose) args.push('--verbose')
+    const { options, folder, name, origin, place } = this.request
+    const joining = joiningPeer({ ...options, int8, resume: true }, { ...place, run: origin, addresses })
     this.#lastTopic = ''
     this.#say(`joining ${titleOf(genesis)}`)
-    const ticket = { run: origin, name, addresses, invitation: place.invitation }
-    const peer = startPeerProcess(this.context, folder, args, { stage, ticket })
+    const peer = startPeerProcess(
+      this.context,
+      { ...joining, name, folder, until: null, checkedStage: stage },
+      options,
+    )
     const reason = await this.#watch(peer).finally(peer.stop)
     const failure = await peer.ended
     if (reason !== null) this.#say(`left ${titleOf(genesis)}, because ${reason}`)

@@ -77,3 +77,9 @@ export const failedMessage = ({ kind, message, remedy }: UserError): ChildMessag
   kind: 'failed',
   error: { kind, message, remedy },
 })
+
+/** Calls `act` once the parent process has disconnected or died, even if that has happened already. */
+export function onParentGone(act: () => void): void {
+  if (process.connected === false) act()
+  else process.once('disconnect', act)
+}

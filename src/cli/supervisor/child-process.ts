@@ -38,6 +38,8 @@ interface ChildOptions {
   readonly env?: Readonly<Record<string, string>>
   /** Flags for Node itself. */
   readonly flags?: readonly string[]
+  /** What the child reads on standard input. */
+  readonly input?: string
 }
 
 /** Forks `script` with `args`. Keeps the end of its output, and passes all of it to `echo`, if given. */
@@ -46,15 +48,17 @@ export function startChild(
   args: readonly string[],
   listener: ChildListener,
   echo: ((text: string) => void) | null,
-  { env = {}, flags = [] }: ChildOptions = {},
+  { env = {}, flags = [], input }: ChildOptions = {},
 ): Child {
   const child = fork(script, args, {
     execArgv: [...process.execArgv, ...flags],
     env: { ...process.env, ...env },
-    stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+    stdio: [input === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe', 'ipc'],
     // Not in the terminal's process group, so that a peer gets Ctrl-C only once, from the command that started it.
     detached: true,
   })
+  // A child that ends before it has read this is reported below.
+  child.stdin?.on('error', () => {}).end(input)
   let tail = ''
   const keep = (chunk: Buffer) => {
     tail = (tail + chunk.toString()).slice(-LAST_OUTPUT_CHARACTERS)

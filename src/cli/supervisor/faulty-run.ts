@@ -6,6 +6,7 @@ import { FaultyNetwork } from '../../lab/faults/proxy.js'
 import { FaultRunner } from '../../lab/faults/runner.js'
 import { cutsIn, type Fault } from '../../lab/faults/schedule.js'
 import { hasPassed, judge, type Verdict } from '../../lab/faults/verdict.js'
+import type { PeerOptions } from '../../peer/options/peer-options.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import type { FaultRecord } from '../../protocol/records.js'
@@ -40,17 +41,11 @@ export class FaultyRun {
     return new FaultyRun(options, ports, ofNetwork ? await FaultyNetwork.open(ports) : null)
   }
 
-  /** Extra arguments for a peer, so that others can only reach it through the proxies. */
-  argumentsFor(peer: string): readonly string[] {
-    const port = this.ports.get(peer)
-    if (this.network === null || port === undefined) return []
-    const calls = this.network.addressesFor(peer).flatMap((address) => ['--bootstrap', address])
-    return ['--only-bootstrap', '--listen', `/ip4/127.0.0.1/tcp/${port}`, ...calls]
-  }
-
-  /** Whether peers connect to each other only as `argumentsFor` says. */
-  get connects(): boolean {
-    return this.network !== null
+  /** The options that make a peer connect only through the proxies, if there are any. */
+  optionsFor(peer: string): Partial<PeerOptions> {
+    if (this.network === null) return {}
+    const listen = [`/ip4/127.0.0.1/tcp/${this.ports.get(peer)}`]
+    return { listen, bootstrap: this.network.addressesFor(peer), announce: [], mdns: false }
   }
 
   /** Connects the faults to the running processes. */

@@ -31,7 +31,7 @@ const withOtherProcessor: Account = {
   },
 }
 
-const anyPeer = /host-peer\.js|main\.js peer/
+const anyPeer = /main\.js peer/
 
 async function exits({ ended }: Running, expected: number): Promise<Ended> {
   const end = await ended

@@ -1,0 +1,203 @@
+// Resolves the command line of `up` or `peer`, and what its run folder has stored, into a launch plan. This is the only
+// place that decides whether a run is new, resumed, continued on new data, or offered to a group.
+
+import { existsSync } from 'node:fs'
+import type { Command } from 'commander'
+import { UserError } from '../../base/user-error.js'
+import { corpusCheck } from '../../data/corpus-check.js'
+import { restoreStage } from '../../peer/join/stage-folders.js'
+import { checkDeadline, setsStopRule } from '../../peer/options/deadline.js'
+import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
+import { lastingPath, readSwarmFile, readSwarmText } from '../../peer/swarm-source.js'
+import { SwarmDocument } from '../../protocol/swarmfile/document.js'
+import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
+import { group } from '../../protocol/swarmfile/unvalidated.js'
+import { cleanLines } from '../../views/format/format.js'
+import type { HostsOption } from '../hosts/host-list.js'
+import type { Io } from '../io.js'
+import { peerNames } from '../local-peers.js'
+import { assignmentsFrom, type FromOption } from '../options/from-option.js'
+import { checkCommandIsTyped } from '../options/own-command.js'
+import { assignmentsOf, checkCluster, type RunOptions } from '../options/run-options.js'
+import { ageMs } from '../supervisor/previous-events.js'
+import { beginNextStage } from './next-stage.js'
+import { beginOfferedRun, offeringFounder } from './offered-run.js'
+import { checkStartedByUp } from './resume-command.js'
+import { findResumedCorpus } from './resumed-corpus.js'
+import { findResumedSwarm } from './resumed-swarm.js'
+import { announcedFolder } from './run-folder-note.js'
+import { isCopy, type SavedSwarmFile, withSavedOptions } from './saved-options.js'
+import { storedStopRule, withStoredRun } from './stored-run.js'
+
+export interface LaunchOptions extends RunOptions, FromOption, HostsOption {
+  /** The only peer to start; without it, all local peers of the file are started. */
+  readonly name?: string
+  readonly bootstrap?: readonly string[]
+  readonly private?: true
+  readonly newData?: true
+  readonly offer?: string
+}
+
+/** A swarm file and the options that apply to it, in which shorthands such as `--from` have become values of `--set`. */
+interface Request {
+  readonly file: string
+  /** Where the user's own file is or was, if `file` is a copy. */
+  readonly original: string | undefined
+  readonly options: LaunchOptions
+  /** The folder of a run that exists. For a new run it is null, as none is created before all checks have passed. */
+  readonly folder: string | null
+  /** Whether the folder's run was archived for a new stage. The caller restores it unless that stage begins. */
+  readonly isNextStage?: boolean
+}
+
+export interface LaunchPlan extends Omit<Request, 'original'> {
+  readonly swarm: SwarmFile
+  /** What the run folder stores of the swarm file. */
+  readonly source: SavedSwarmFile
+  /** The values of `--set` with which this very command changes the stop rule. */
+  readonly typedStop: readonly string[]
+  /** When the run was first started, which emulated devices need for their changes of speed. */
+  readonly beganMs: number
+}
+
+const federatedSetting = 'run.data.at=home'
+
+/** @param named the swarm file on the command line @throws UserError */
+export async function planLaunch(command: Command, named: string | undefined, io: Io): Promise<LaunchPlan> {
+  const typed = command.optsWithGlobals<LaunchOptions>()
+  if (typed.newData && !typed.resume)
+    throw new UserError(
+      'usage',
+      '--new-data continues an existing run',
+      'add --resume --out FOLDER, or leave it out',
+    )
+  // These checks come first, because a model may take long to download.
+  checkDeadline(typed, typed.set, Date.now())
+  const founder = typed.offer === undefined ? null : await offeringFounder(typed.offer)
+  const folder = typed.resume ? folderToResume(typed, named, io) : null
+  let request =
+    folder === null ? await newRun(typed, named, io) : await resumedRun(command, folder, named, io)
+  if (founder !== null) {
+    const options = await beginOfferedRun(founder, swarmOf(request), request.options, command, io)
+    request = { ...request, options, folder: founder.folder, isNextStage: true }
+  }
+  try {
+    return await completed(request, typed, io)
+  } catch (error) {
+    if (request.isNextStage) await restoreStage(request.folder!)
+    throw error
+  }
+}
+
+/** @param first assignments that the user's own overrule */
+function swarmOf(
+  { file, options }: Pick<Request, 'file' | 'options'>,
+  first: readonly string[] = [],
+): SwarmFile {
+  const { name, corpus, resume, ticket } = options
+  // A founder needs its dataset, whereas the others can fetch it from members.
+  const mayFound = name === undefined && corpus === undefined && !resume && ticket === undefined
+  return readSwarmFile(file, [...first, ...assignmentsOf(options)], (swarm) =>
+    mayFound && swarm.peers[0].local ? corpusCheck()(swarm) : [],
+  )
+}
+
+async function newRun(typed: LaunchOptions, named: string | undefined, io: Io): Promise<Request> {
+  const file = named ?? (typed.from === undefined && !typed.private && !typed.command ? 'trio' : 'solo')
+  const set = [
+    ...(typed.private ? privateAssignments(file) : []),
+    ...typed.set,
+    ...(await assignmentsFrom(typed, file, io)),
+  ]
+  return { file, original: lastingPath(file), options: { ...typed, set }, folder: null }
+}
+
+/** A federated run waits for two sites, or the first might finish before the others have their tickets. */
+function privateAssignments(file: string): readonly string[] {
+  const { run } = new SwarmDocument(readSwarmText(file), file, []).value
+  return [federatedSetting, ...(group(run).startPeers === undefined ? ['run.startPeers=2'] : [])]
+}
+
+/** Null for a single peer that has no stored options to take over, and so starts from its command line. */
+function folderToResume(typed: LaunchOptions, named: string | undefined, io: Io): string | null {
+  const { name: peer, out = null, set } = typed
+  if (peer !== undefined) return out !== null && (named === undefined || existsSync(out)) ? out : null
+  if (out === null && named === undefined)
+    throw new UserError(
+      'usage',
+      '--resume: the run to continue is unknown',
+      'name its folder, as in skein up --resume --out runs/trio, or its swarm file, as in skein up peers/trio.yaml --resume',
+    )
+  const naming = set.filter((assignment) => /^\s*(name|sweep)\s*=/.test(assignment))
+  const name = out === null && named !== undefined ? readSwarmFile(named, naming).name : ''
+  const folder = announcedFolder(io, { name, out, resume: true })
+  if (named === undefined) checkStartedByUp(folder)
+  return folder
+}
+
+/** Takes over the folder's swarm file, options and dataset. With new data, `up` continues the run as a new stage. */
+async function resumedRun(
+  command: Command,
+  folder: string,
+  named: string | undefined,
+  io: Io,
+): Promise<Request> {
+  const typed = command.optsWithGlobals<LaunchOptions>()
+  const { name } = typed
+  await restoreStage(folder)
+  const stored = (name === undefined ? runPaths(folder) : peerPaths(folder, name)).given
+  const { file, given } = await findResumedSwarm(folder, stored, named, noteOn(io))
+  const saved = withSavedOptions<LaunchOptions>(command, given)
+  const again = [
+    ...[command.name(), ...(file === named ? [named] : []), ...(name === undefined ? [] : ['--name', name])],
+    ...['--resume', '--out', folder],
+  ]
+  checkCommandIsTyped(saved, given, again)
+  const swarm = swarmOf({ file, options: saved })
+  const resuming = {
+    folder,
+    given: typed.set.some((one) => /^\s*run\.data\.corpus\s*=/.test(one)) ? null : given,
+    ofFile: swarm.run.data.corpus,
+    peers: name === undefined ? peerNames(folder) : [name],
+    canAsk: saved.ticket !== undefined || [...swarm.bootstrap, ...(saved.bootstrap ?? [])].length > 0,
+    command: again,
+  }
+  const options = { ...saved, corpus: typed.corpus ?? (await findResumedCorpus(resuming, noteOn(io))) }
+  const next = name === undefined ? await beginNextStage(folder, file, swarm, options, io) : null
+  return { file, original: given.file, options: next ?? options, folder, isNextStage: next !== null }
+}
+
+/** Reads the swarm file, and gives a resumed run the configuration that it was founded with. */
+async function completed(
+  { original, ...request }: Request,
+  typed: LaunchOptions,
+  io: Io,
+): Promise<LaunchPlan> {
+  const { from, private: isPrivate, newData, offer, ...options } = request.options
+  const { file } = request
+  // A resumed run cannot become federated. As an assignment, this is refused like any other change.
+  const federated = typed.private && typed.resume ? [federatedSetting] : []
+  options.set = [...options.set, ...federated]
+  const folder = request.folder ?? (options.resume ? folderFor(swarmOf(request), options, io) : null)
+  const resumed = options.resume ? folder : null
+  const typedStop = typed.set.filter(setsStopRule)
+  const read = swarmOf(
+    { file, options },
+    resumed !== null && typedStop.length > 0 ? await storedStopRule(resumed) : [],
+  )
+  const changes = [...federated, ...assignmentsOf(typed)]
+  const { swarm, note } = await withStoredRun(read, resumed, options.corpus, changes, noteOn(io))
+  if (note !== null && !isCopy(file)) noteOn(io)(note)
+  checkCluster(options.cluster, swarm)
+  const source = { original, content: readSwarmText(file), corpus: read.run.data.corpus }
+  const beganMs = Date.now() - (resumed === null ? 0 : await ageMs(resumed))
+  return { ...request, options, folder, swarm, source, typedStop, beganMs }
+}
+
+/** Chooses the run folder. Local peers share it, so only a founder requires `--out` to be empty. */
+export function folderFor({ name, peers: [founder] }: SwarmFile, options: LaunchOptions, io: Io): string {
+  const { out = null, resume, name: peer = founder.name } = options
+  return out !== null && peer !== founder.name ? out : announcedFolder(io, { name, out, resume })
+}
+
+const noteOn = (io: Io) => (note: string) => void io.stderr.write(`${cleanLines(note)}\n`)
