@@ -16,3 +16,12 @@ export function alarmAt(atMs: number): { readonly signal: AbortSignal; cancel():
   look()
   return { signal: controller.signal, cancel: () => clearTimeout(timer) }
 }
+
+/** Waits for optional work, but only until the peer is asked to stop; closing it then ends the work. */
+export function unlessStopped<Result>(work: Promise<Result>, stop: AbortSignal): Promise<Result | undefined> {
+  const stopped = new Promise<undefined>((resolve) => {
+    if (stop.aborted) resolve(undefined)
+    else stop.addEventListener('abort', () => resolve(undefined), { once: true })
+  })
+  return Promise.race([work, stopped])
+}

@@ -32,6 +32,8 @@ const emptyJournalBytes = journalOf([]).reduce((sum, { length }) => sum + length
 export class PeerDisk {
   readonly run: RunPaths
   readonly paths: PeerPaths
+  /** Whether the files are to be discarded at the end, because their run has not begun. */
+  isProvisional = false
   #isNew = false
   #lock: FolderLock | null = null
   #logs: DurableLog[] = []

@@ -71,7 +71,7 @@ export class SwarmMemberships {
   /** The peer's part in the upper swarm; null in a flat run. */
   readonly upper: UpperPeer<StorableSnapshot> | null
   /** Receives and serves network traffic for these swarms. */
-  readonly stages: Routes
+  readonly routes: Routes
   readonly #peer: SwarmPeer<StorableSnapshot>
   #rounds: Rounds | null = null
 
@@ -104,7 +104,7 @@ export class SwarmMemberships {
       },
     })
     this.upper = isFlat ? null : this.#newUpperPeer(hierarchy, common)
-    this.stages = { upper: this.upper, peer: this.#peer, swarm: isFlat ? null : cluster }
+    this.routes = { upper: this.upper, peer: this.#peer, swarm: isFlat ? null : cluster }
   }
 
   /** The driver for the swarm in which the peer trains. */
@@ -166,9 +166,9 @@ export class SwarmMemberships {
   }
 
   /** This peer's user revokes another peer. */
-  requestShutOut(who: PeerId, reason: string): void {
+  requestRevocation(who: PeerId, reason: string): void {
     // The upper swarm passes this on to the cluster, whose report then tells the user about both.
-    if (this.upper?.requestShutOut(who, reason) === true) return
+    if (this.upper?.requestRevocation(who, reason) === true) return
     this.driver.dispatch({ type: 'shut-out-requested', who, reason })
   }
 

@@ -46,7 +46,7 @@ describe('A watch over the voters', () => {
       reached: () => [],
       ask: () => Promise.reject(new Error('nobody')),
       report: (report) => reports.push(report),
-      look: () => {},
+      checkAddresses: () => {},
       order: () => {},
       pause: () => {},
       releaseGpu,

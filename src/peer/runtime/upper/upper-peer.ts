@@ -158,7 +158,7 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
   }
 
   /** Revokes a peer in all clusters at the user's request. Returns false if this peer is not an upper voter. */
-  requestShutOut(who: PeerId, reason: string): boolean {
+  requestRevocation(who: PeerId, reason: string): boolean {
     const driver = this.#holder?.driver
     const configuration = driver?.state.replica?.configuration
     if (driver === undefined || configuration === undefined || !isVoter(configuration, this.#self))

@@ -1,0 +1,106 @@
+// The third phase of a peer's start: it founds, continues or joins its run, and begins to answer others.
+
+import { sha256 } from '../../base/node/sha256.js'
+import { identityOf } from '../../network/identity.js'
+import { isLanOnly } from '../../protocol/ports/paths.js'
+import { isLoop } from '../../protocol/swarmfile/external.js'
+import { originOf } from '../../protocol/swarmfile/genesis.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
+import { answerHello, type KnownLeader } from '../join/founding.js'
+import type { Identity } from '../join/identity.js'
+import { continueRun, foundNewRun, type JoinedRun, joinRun } from '../join/join-run.js'
+import { placementAnswers } from '../join/placement.js'
+import { linkFor, ticketFor } from '../join/startup-tickets.js'
+import type { PeerDisk } from '../peer-disk.js'
+import { ownAddresses } from '../setup.js'
+import { readStatus } from '../status/last-status.js'
+import { dialableMembers, forwarded } from '../status/reachability.js'
+import type { SwarmMemberships } from '../swarm-memberships.js'
+import type { ConnectedPeer } from './connect.js'
+
+export interface EnteredPeer extends ConnectedPeer {
+  readonly entered: JoinedRun
+  /** The last phase fills this in. Other peers ask about the run before that. */
+  readonly core: { swarms: SwarmMemberships | null }
+}
+
+export async function enterRun(connected: ConnectedPeer, stop: AbortSignal): Promise<EnteredPeer> {
+  const { options, cleanups, disk, identity, kept, inbox, mesh, membership, reporter, contacts } = connected
+  const context = { mesh, membership, reporter, before: kept && lastCluster(disk, identity), contacts, stop }
+  const entered = await (kept !== null
+    ? continueRun(options, kept, context)
+    : options.founder
+      ? foundNewRun(options, context)
+      : joinRun(options, inbox, context))
+  cleanups.push(async () => entered.external?.program?.close())
+  disk.isProvisional &&= entered.founds
+  stop.throwIfAborted()
+  const peer: EnteredPeer = { ...connected, entered, core: { swarms: null } }
+  const states = () => peer.core.swarms?.states() ?? []
+  mesh.tellPlacement(
+    placementAnswers({ ...entered, mesh, name: options.name, states, leader: () => knownLeader(peer) }),
+  )
+  await introduce(peer, stop)
+  for (const contact of contacts) mesh.call(contact.peer, contact.addresses, 'memory')
+  return peer
+}
+
+function knownLeader({ mesh, core }: EnteredPeer): KnownLeader {
+  const { leader = null, replica, replicas } = core.swarms?.state ?? {}
+  if (leader === null) return { leader, leaderAddresses: [] }
+  const told = replicas?.find(({ peer }) => peer === leader)?.addresses
+  const addresses = leader === mesh.self ? ownAddresses(mesh) : replica?.ledger.members.get(leader)?.addresses
+  return { leader, leaderAddresses: addresses ?? told ?? [] }
+}
+
+/** From now on the peer represents the run, and answers peers that are looking for it. */
+async function introduce(peer: EnteredPeer, stop: AbortSignal): Promise<void> {
+  const { mesh, membership, inbox, reporter } = peer
+  const { run, genesis, effectiveGenesis, cluster } = peer.entered
+  const { psk, upnp: asksRouter, link } = peer.options
+  const known = () => ({ ...knownLeader(peer), ...(genesis.run.hierarchy !== undefined && { cluster }) })
+  membership?.enter(genesis, known)
+  mesh.enter(run, cluster, originOf(genesis, sha256))
+  // A site has fitted the run's settings to its own dataset.
+  const inUse = isPrivate(genesis.run)
+    ? { ...genesis.run, stop: effectiveGenesis.run.stop }
+    : effectiveGenesis.run
+  inbox.answer = (_, hello) => answerHello(genesis, inUse, known, hello)
+  if (asksRouter) await forwarded(() => mesh.addresses(), link, stop)
+  const addresses = mesh.addresses()
+  const reached = [...addresses, ...dialableMembers(mesh)]
+  const shared = await ticketFor(genesis, reached, membership)
+  const needsModel = effectiveGenesis.run.model.module !== undefined
+  const needs = {
+    ...(psk !== null && { needsKey: true as const }),
+    ...(needsModel && { needsModel }),
+    ...(isPrivate(genesis.run) && { needsText: true as const }),
+    ...(isLoop(genesis.run) && { needsProgram: true as const }),
+    ...(genesis.run.model.kind === 'transformers' && !genesis.warmStartFrom && { needsBase: true as const }),
+  }
+  const homeOnly = reached.length > 0 && reached.every(isLanOnly)
+  const forBrowsers = link ? await linkFor(genesis, addresses, membership) : {}
+  if (forBrowsers.missing !== undefined)
+    reporter.warn(`Could not make a link for browsers: ${forBrowsers.missing}.`)
+  reporter.report({
+    type: 'listening',
+    id: mesh.self,
+    addresses,
+    ...shared,
+    ...(forBrowsers.link !== undefined && { link: forBrowsers.link }),
+    ...needs,
+    ...(homeOnly && { homeOnly }),
+  })
+}
+
+/**
+ * The cluster that a peer was last in, whose state its disk holds. Taken from the ledger there, or else from its
+ * last status; null if it has neither.
+ */
+function lastCluster({ paths }: PeerDisk, { key, snapshot }: Identity): string | null {
+  return (
+    snapshot?.snapshot.ledger.members.get(identityOf(key))?.cluster ??
+    readStatus(paths.status)?.cluster ??
+    null
+  )
+}
