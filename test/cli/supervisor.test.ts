@@ -1,6 +1,7 @@
 // How the supervisor reacts when peers end, tested with fake child processes.
 import assert from 'node:assert/strict'
 import { peerId } from '../../src/base/ids.js'
+import { UserError } from '../../src/base/user-error.js'
 import type { ChildListener } from '../../src/cli/supervisor/child-process.js'
 import { Supervisor, type SwarmEnd } from '../../src/cli/supervisor/supervisor.js'
 import type { Report } from '../../src/protocol/core/reports.js'
@@ -315,5 +316,22 @@ describe('A crowd on one machine', () => {
     ] as const)
       swarm.says('peer-0', { type: 'joined', name, id: peerId(name), cluster: 'home', replica })
     assert.deepEqual(swarm.signals, ['peer-2 give way'])
+  })
+})
+
+describe('A peer whose plan cannot be made', () => {
+  it('fails like one that reports an error', async () => {
+    const start = () => {
+      throw new UserError('storage', 'the key is gone', 'restore it')
+    }
+    const end = await new Supervisor({
+      peers: ['a'],
+      founder: 'a',
+      startPeers: 1,
+      start,
+      record() {},
+      note() {},
+    }).run()
+    assert.equal(end.kind === 'failed' && end.error.message, 'peer a: the key is gone')
   })
 })

@@ -7,7 +7,7 @@ import { loopEnded, type PeerOutcome } from '../../peer/options/peer-options.js'
 import { silenceMs } from '../../protocol/core/deadlines.js'
 import { maxFullMesh } from '../../protocol/core/ledger/crowd.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
-import { allStopMessage, type ChildMessage } from './child-channel.js'
+import { allStopMessage, type ChildMessage, failedMessage } from './child-channel.js'
 import { type Child, type ChildListener, type ProcessEnd, unexpectedEnd } from './child-process.js'
 import { CUT_SHORT, ShutdownTimeout } from './shutdown-timeout.js'
 
@@ -152,11 +152,18 @@ export class Supervisor {
   }
 
   #start(name: string, bootstrap: readonly string[], again: boolean): void {
-    const child = this.#options.start(name, bootstrap, again, {
+    const listener: ChildListener = {
       message: (message) => this.#onMessage(name, message),
       ended: (end) => this.#onEnded(name, end),
-    })
-    this.#running.set(name, child)
+    }
+    try {
+      this.#running.set(name, this.#options.start(name, bootstrap, again, listener))
+    } catch (error) {
+      // A file that the peer's plan needs, such as the key of a private network, may be gone by now.
+      if (!(error instanceof UserError)) throw error
+      listener.message(failedMessage(error))
+      queueMicrotask(() => listener.ended({ code: null, signal: null, lastOutput: [] }))
+    }
   }
 
   /** A start takes seconds of a core. A crowd that started at once would leave the voters no time for heartbeats. */
