@@ -11,7 +11,7 @@ import type { PeerConfig, SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { resumeCommand } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { folderFor, type LaunchOptions, planLaunch } from '../launch/launch-plan.js'
-import { listedPeer } from '../launch/peer-plan.js'
+import { listedPeer, localPeer } from '../launch/peer-plan.js'
 import { runAndShow, runForParent } from '../launch/peer-run.js'
 import { copyBeside, saveOptions } from '../launch/saved-options.js'
 import { fromOption } from '../options/from-option.js'
@@ -102,6 +102,7 @@ async function peer(context: CommandContext, command: Command, named?: string): 
   }
   const peer: PeerOptions = {
     ...listedPeer(plan, own),
+    ...(options.reportToParent && { mdns: localPeer(plan, name, [name]).mdns }),
     ...(options.onlyBootstrap && { bootstrap: readTargets(bootstrap).addresses, announce: [], mdns: false }),
     folder: plan.folder ?? (options.reportToParent && out ? out : folderFor(swarm, options, context.io)),
     localPeers,

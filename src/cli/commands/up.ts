@@ -5,9 +5,11 @@ import { Command, Option } from 'commander'
 import { UserError } from '../../base/user-error.js'
 import { cutsIn, faultsOf, supportedOn } from '../../lab/faults/schedule.js'
 import { checkTrainerOptions } from '../../peer/external/external-options.js'
+import { ticketForFounder } from '../../peer/join/founding.js'
 import { restoreStage } from '../../peer/join/stage-folders.js'
 import { requestedEnd } from '../../peer/options/deadline.js'
-import { devicesOf } from '../../peer/options/resolve.js'
+import { readPsk } from '../../peer/options/psk.js'
+import { certificateOf, checkLink, devicesOf } from '../../peer/options/resolve.js'
 import { onStopRequest } from '../../peer/status/stop-requests.js'
 import { discardUnstarted } from '../../peer/store/run-folder.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
@@ -29,6 +31,7 @@ import { fromOption } from '../options/from-option.js'
 import { addNetworkOptions, SWARM_FILE_LISTEN_DEFAULT } from '../options/network-options.js'
 import { addRowOption } from '../options/row-option.js'
 import { addDeadlineOptions, addRunOptions, addTicket, type RunOptions } from '../options/run-options.js'
+import { readTarget } from '../options/targets.js'
 import { emulationNote } from '../output/emulation-note.js'
 import { setRequest } from '../peer-requests.js'
 import { adviceOn } from '../supervisor/advice.js'
@@ -327,6 +330,12 @@ function checkReach(options: RunOptions, { faults }: SwarmFile, file: string): v
 /** The checks that take no time come before those of the hosts. @throws UserError */
 function checkOptions({ options, swarm, file }: LaunchPlan): void {
   checkReach(options, swarm, file)
+  checkLink(options)
+  readPsk(options.psk)
+  certificateOf(options)
+  const [founder] = swarm.peers
+  if (options.ticket && readTarget(options.ticket) && !options.resume && founder.local)
+    throw ticketForFounder(founder.name)
   checkTrainerOptions(
     { ...options, corpus: options.corpus ?? null, ...devicesOf(options), role: 'replica' },
     swarm.run,

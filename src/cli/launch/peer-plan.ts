@@ -55,7 +55,7 @@ export function listedPeer(
   const { bootstrap = [], ticket = [], resume } = options
   const { addresses, run, invitation } = readTargets([swarm.bootstrap, bootstrap, contacts, ticket].flat())
   const founder = own === swarm.peers[0]
-  if (founder && !resume && (run !== null || ticket.length > 0)) throw ticketForFounder(own.name)
+  if (founder && !resume && run !== null) throw ticketForFounder(own.name)
   return {
     ...resolveOptions(options, own),
     ...emulated(swarm, own, resume ? Date.now() - beganMs : 0),

@@ -12,7 +12,7 @@ import { PeerDisk } from '../peer-disk.js'
 import { Reporter } from '../reporter.js'
 import { awakeSwitch } from '../stay-awake.js'
 
-/** They are called in reverse order when the peer ends. */
+/** Functions that close what the phases have opened. They are called in reverse order when the peer ends. */
 export type Cleanups = (() => Promise<void> | void)[]
 
 export type OpenedPeer = Awaited<ReturnType<typeof openFolder>>
