@@ -95,6 +95,11 @@ const minFederatedRounds = 24
 const maxDoublingsByVersions = 3
 /** The fraction of the progress per step that remains each time the round length doubles. */
 const efficiencyPerDoubling = { together: 0.92, alone: 0.98 }
+/**
+ * Workers in a run of R rounds make R / (R + this) of the progress per step that they would with very short rounds. The
+ * outer momentum needs some rounds to build up, and to settle at the end.
+ */
+const wastedRounds = 10
 /** With n machines, the speedup to a given loss is about n to this power. */
 const speedupPower = 0.4
 /** The length to assume for a run whose end cannot be predicted. */
@@ -222,13 +227,16 @@ function chooseRoundLength(facts: RunFacts): number {
   // A single worker ignores timings, so that its seed alone determines the model. An external trainer is an exception,
   // because a GPU would then spend most of its time on the exchange.
   if (isAlone && horizon?.by !== 'time' && !isExternal(run)) return shortest
-  const efficiency = isAlone ? efficiencyPerDoubling.alone : efficiencyPerDoubling.together
+  const perDoubling = isAlone ? efficiencyPerDoubling.alone : efficiencyPerDoubling.together
+  const byRounds = (steps: number) =>
+    isAlone || endsByVersions ? 1 : length / (length + wastedRounds * steps)
   const progress = (doublings: number): number => {
     const steps = shortest * 2 ** doublings
     const shares = stepShares(workers, steps)
     // If the run ends after a number of versions, longer rounds prolong it, so a busy machine must not cause them.
     const busy = endsByVersions ? 1 : steps / (steps + pause)
-    return busy * Math.max(...shares) * effectiveMachines(shares) ** speedupPower * efficiency ** doublings
+    const efficiency = Math.min(perDoubling ** doublings, byRounds(steps) / byRounds(shortest))
+    return busy * Math.max(...shares) * effectiveMachines(shares) ** speedupPower * efficiency
   }
   const most = endsByVersions ? maxDoublingsByVersions : Math.log2(length / minRounds / shortest)
   let best = 0

@@ -133,13 +133,19 @@ describe('The recipe', () => {
   it('lengthens rounds if most links are slow, but not for one slow link among fast ones', () => {
     const steps = (far: number, near: number) =>
       chosen({ workers: [...equal(near), ...equal(far, 10)] }).localSteps
-    assert.deepEqual([steps(0, 3), steps(1, 3), steps(2, 1)], [10, 10, 40])
+    assert.deepEqual([steps(0, 3), steps(1, 3), steps(2, 1)], [10, 10, 20])
   })
 
   it('lengthens rounds if the pauses between them are long, unless the run ends after a number of versions', () => {
     const counted = { by: 'versions', done: 0, perRound: 0.02 } as const
-    assert.equal(chosen({ workers: equal(3), pause: 10 }).localSteps, 80)
+    assert.equal(chosen({ workers: equal(3), pause: 10 }).localSteps, 40)
     assert.equal(chosen({ workers: equal(3), pause: 10, horizon: counted }).localSteps, 30)
+  })
+
+  it('leaves a short run enough rounds for the outer momentum, even if the pauses are long', () => {
+    const rounds = (steps: number) =>
+      steps / chosen({ workers: equal(8), pause: 6, horizon: lasting(steps) }).localSteps
+    assert.deepEqual([600, 1000, 4000].map(rounds), [30, 50, 100])
   })
 
   it("lengthens a single worker's rounds for long pauses only if the run has a time limit", () => {
