@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { exitCodes, UserError } from '../../base/user-error.js'
+import { churnTiming } from '../../lab/bench/peers/churn.js'
 import { defaultTiming } from '../../lab/bench/peers/measures.js'
 import {
   type ContestantName,
@@ -40,6 +41,7 @@ import {
 interface BenchPeersOptions extends OutputOptions {
   readonly only: readonly ContestantName[]
   readonly rounds: number
+  readonly kills: boolean
   readonly lines?: readonly LineName[]
   readonly corpus?: string
   readonly loss?: number
@@ -54,7 +56,7 @@ export function addBenchPeers(bench: Command, context: CommandContext, exit: (co
     .command('peers')
     .summary('compares skein with PyTorch, hivemind and DiLoCo on the same job')
     .description(
-      "Trains the model of the first run to a given validation loss, on three workers of different speeds: with skein, PyTorch's DistributedDataParallel, hivemind and a synchronous DiLoCo, one after another, and with skein on the fastest worker alone. As root on Linux, each worker has a network namespace and a link of its own. Measures the time and the bytes sent. On the slowest link it also measures the time until the next step after killing a worker, and after killing the coordinator, through which the workers found each other. A turn that other programs disturb is repeated. A round takes about 25 minutes.",
+      "Trains a small Llama to a given validation loss, on eight workers of different speeds in two clusters: with skein, PyTorch's DistributedDataParallel, hivemind and a synchronous DiLoCo, one after another, and with skein on the fastest worker alone. As root on Linux, each worker has a network namespace, and the clusters share one link. Measures the time, and the bytes on that link. On the slowest link it also measures the time until the next step after killing a worker, and after killing the coordinator, through which the workers found each other. A turn that other programs disturb is repeated. A round takes up to 20 minutes for each link, and 15 more for the kills and the single worker.",
     )
     .option(
       '--only <names>',
@@ -64,9 +66,10 @@ export function addBenchPeers(bench: Command, context: CommandContext, exit: (co
     )
     .option(
       '--lines <names>',
-      'links between the workers, from unlimited, fast (100 Mbit/s) and slow (10 Mbit/s, round trips of 40 ms); example: --lines slow (default: all that can be made here)',
+      `links between the clusters, from unlimited, fast (100 Mbit/s), slow (10 Mbit/s, round trips of 40 ms), thin (2 Mbit/s, 40 ms) and churn (the same, while every ${churnTiming.everyMs / 1000} s a worker is killed, and started again after ${churnTiming.awayMs / 1000} s); example: --lines thin (default: all that can be made here)`,
       listOf(oneOf(lineNames)),
     )
+    .option('--no-kills', 'does not measure the pause after a kill; example: --no-kills')
     .option(
       '--corpus <path>',
       'dataset to train on; example: --corpus tinyshakespeare.txt (default: the built-in stories)',
@@ -110,13 +113,13 @@ Example:
   skein bench peers --python ~/torch/bin/python --corpus tinyshakespeare.txt --rounds 1
 
 To install a suitable Python environment:
-  python3 -m venv torch && torch/bin/pip install torch==2.9.1 hivemind==1.1.12`,
+  python3 -m venv torch && torch/bin/pip install torch==2.9.1 hivemind==1.1.12 numpy==2.2.6`,
     )
     .action(async (options: BenchPeersOptions) => exit(await benchContestants(context, options)))
 }
 
 /** At this loss, the model writes real words. The initial loss is 5.5. */
-const DEFAULT_LOSS = { stories: 1.5, corpus: 1.9 }
+const DEFAULT_LOSS = { stories: 0.8, corpus: 1.6 }
 
 async function benchContestants(
   { io, script }: CommandContext,

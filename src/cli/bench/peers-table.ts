@@ -52,7 +52,7 @@ export function peersTable(result: PeersResult, width: number): string[] {
     left('link', ([{ contestant, line }]) => (contestant === 'alone' ? '' : lines[line].title)),
     left('contestant', ([{ contestant }]) => contestant),
     column(`time to a loss of ${loss}`, 'seconds'),
-    column('bytes sent', 'bytes', bytes),
+    column('between clusters', 'bytes', bytes),
     column('worker killed', 'afterWorker'),
     column('coordinator killed', 'afterCoordinator'),
   ]
@@ -69,7 +69,9 @@ export function peersTable(result: PeersResult, width: number): string[] {
     `medians of ${rounds} round${rounds === 1 ? '' : 's'}, with ranges in brackets; after a kill, the time until the others take the next step (never: not within ${patienceSeconds} s)`,
     ...(job === undefined
       ? []
-      : [`dataset: ${clean(job)}; the settings were chosen for tinyshakespeare and a loss of 1.9`]),
+      : [
+          `dataset: ${clean(job)}; the settings were chosen for tinyshakespeare, its default loss and the thin link`,
+        ]),
     ...Object.entries(settings).map(([name, description]) => `${name}: ${description}`),
     ...Object.entries(leftOut).map(([name, reason]) => `${name} is left out: ${clean(reason)}`),
     ...rows.filter((row) => row.failure !== null || isDisturbed(row)).map(rowText),

@@ -29,3 +29,6 @@ function threadsOf(pid: number): string[] {
     return []
   }
 }
+
+/** The unit of the processor times in /proc. */
+export const TICKS_PER_SECOND = 100

@@ -33,7 +33,7 @@ const report = (rows: PeersRow[], changes: Partial<PeersResult> = {}): PeersResu
   bench: 'peers',
   machine: thisMachine({ onnxruntime: '1.2.3', torch: '9.9.9' }),
   loss: 1,
-  job: 'the built-in stories',
+  job: 'the built-in stories with 8 workers',
   patienceSeconds: 60,
   settings: { ddp: 'by torchrun' },
   leftOut: {},
@@ -64,7 +64,7 @@ describe('skein bench peers', () => {
     const text = peersTable(report(rows, { leftOut }), 120).join('\n')
     assert.match(
       text,
-      /^link +contestant +time to a loss of 1 +bytes sent +worker killed +coordinator killed$/m,
+      /^link +contestant +time to a loss of 1 +between clusters +worker killed +coordinator killed$/m,
     )
     assert.match(text, /^no limit +skein +60 s \(50 to 70\) +20\.0 MB +2\.0 s +3\.0 s$/m)
     assert.match(text, /^no limit +ddp +60 s +2\.0 s +never$/m)

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { Machines } from '../../../src/lab/bench/peers/machines.js'
-import { loopback, runIn, socketsIn } from '../../../src/lab/bench/peers/network.js'
+import { loopback, runIn } from '../../../src/lab/bench/peers/network.js'
 import { SkeinProgram } from '../../../src/lab/bench/peers/skein-program.js'
 import { torchCommand, torchProgram } from '../../../src/lab/bench/peers/torch-program.js'
 import type { TrainingEvent } from '../../../src/lab/bench/peers/training.js'
@@ -36,7 +36,7 @@ describe('A contestant in PyTorch', () => {
     return { training, events, reached }
   }
 
-  it('begins once all three machines have started, using the address that the first one reports', async () => {
+  it('begins once all machines have started, using the address that the first one reports', async () => {
     const { training, events, reached } = until('ddp', 'began')
     await reached
     assert.equal(events.filter(({ type }) => type === 'began').length, 1)
@@ -90,20 +90,5 @@ describe('skein as a contestant', () => {
     assert.equal(skein.read({ type: 'assigned', time }), null)
     skein.read({ type: 'leader', time, leader: 'b' })
     assert.equal(skein.coordinator, 1)
-  })
-})
-
-describe('The bytes that processes have sent', () => {
-  it('are read for every socket that belongs to a process', () => {
-    const lines = [
-      'ESTAB 0 0 127.0.0.1:4001 127.0.0.1:4002 users:(("p2pd",pid=17,fd=36)) bbr bytes_sent:1500 bytes_acked:1200',
-      'ESTAB 0 0 127.0.0.1:4002 127.0.0.1:4001 users:(("python",pid=18,fd=9)) cubic bytes_received:1200',
-      'TIME-WAIT 0 0 127.0.0.1:4003 127.0.0.1:4001',
-      '',
-    ]
-    assert.deepEqual(socketsIn(lines.join('\n')), [
-      { socket: '127.0.0.1:4001 127.0.0.1:4002', pid: 17, sent: 1200 },
-      { socket: '127.0.0.1:4002 127.0.0.1:4001', pid: 18, sent: 0 },
-    ])
   })
 })

@@ -1,4 +1,4 @@
-// The lines between the workers of `skein bench peers`.
+// The lines between the clusters of `skein bench peers`.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
@@ -28,16 +28,16 @@ describe('The slow link of skein bench peers', () => {
     const network = await openLine(lines.slow, 'python3', new AbortController().signal)
     try {
       const sent = network.counter()
-      const [from, , to] = network.places
+      const [from, to] = [network.places[0], network.places[7]]
       const [{ stdout }] = await Promise.all([node(from, source(to.address)), node(to, sink)])
       // Only lower limits, which hold on a machine of any speed. The first 32 kB pass at once.
       const [connectedMs, arrivedMs] = stdout.split('\n').map(Number)
       assert.ok(connectedMs >= 40 && arrivedMs >= 750, stdout)
-      const bytes = sent(new Set()) ?? 0
+      const bytes = sent() ?? 0
       assert.ok(bytes > BYTES && bytes < 1.5 * BYTES, String(bytes))
     } finally {
       await network.close()
     }
-    assert.doesNotMatch(run('ip', ['netns']), new RegExp(`skein${process.pid}[rp]`))
+    assert.doesNotMatch(run('ip', ['netns']), new RegExp(`skein${process.pid}c`))
   })
 })

@@ -1,7 +1,6 @@
 // Virtual networks on this machine: one namespace for each peer, and one for the router between them.
 import { execFile, execFileSync } from 'node:child_process'
 import { promisify } from 'node:util'
-import { sum } from '../../../base/statistics.js'
 
 const execute = promisify(execFile)
 const ip = (...args: string[]) => execute('ip', args)
@@ -12,10 +11,8 @@ export interface Namespaces {
   readonly peers: readonly { readonly namespace: string; readonly address: string }[]
   /** The namespace of the router. */
   readonly router: string
-  /** Bytes that the peers have sent so far, with headers. */
-  sent(): number
-  /** Routes every packet to a TUN device of the router first. What is written back to that goes on as usual. */
-  detour(device: string): Promise<void>
+  /** The range of the peers' addresses. */
+  readonly range: string
   remove(): Promise<void>
 }
 
@@ -28,12 +25,18 @@ const FORWARD =
  * Creates the namespaces. Null if this process lacks the permission, or if the tools are not installed.
  *
  * @param megabits bandwidth of each peer in Mbit/s, in each direction; null for no limit
+ * @param cluster distinguishes the names and addresses of networks that exist at the same time
  */
-export async function openNamespaces(count: number, megabits: number | null): Promise<Namespaces | null> {
-  const prefix = `skein${process.pid}`
+export async function openNamespaces(
+  count: number,
+  megabits: number | null,
+  cluster = 0,
+): Promise<Namespaces | null> {
+  const prefix = `skein${process.pid}c${cluster}`
+  const net = `10.${213 + cluster}`
   const router = `${prefix}r`
   const numbers = Array.from({ length: count }, (_, i) => i + 1)
-  const peers = numbers.map((i) => ({ namespace: `${prefix}p${i}`, address: `10.213.${i}.2` }))
+  const peers = numbers.map((i) => ({ namespace: `${prefix}p${i}`, address: `${net}.${i}.2` }))
   const made: string[] = []
   const remove = async () => {
     for (const namespace of made.splice(0)) await ip('netns', 'del', namespace).catch(() => {})
@@ -43,11 +46,6 @@ export async function openNamespaces(count: number, megabits: number | null): Pr
     made.push(namespace)
     await within(namespace, 'link set lo up')
   }
-  const detour = async (device: string) => {
-    await within(router, `link set ${device} up`)
-    await within(router, `route add default dev ${device} table 1`)
-    for (const i of numbers) await within(router, `rule add iif ${port(i)} lookup 1`)
-  }
   try {
     await add(router)
     await ip('netns', 'exec', router, 'sh', '-c', FORWARD)
@@ -55,15 +53,40 @@ export async function openNamespaces(count: number, megabits: number | null): Pr
       const { namespace, address } = peers[i - 1]
       await add(namespace)
       await within(router, `link add ${port(i)} type veth peer name eth0 netns ${namespace}`)
-      await connect(router, port(i), `10.213.${i}.1`, megabits)
+      await connect(router, port(i), `${net}.${i}.1`, megabits)
       await connect(namespace, 'eth0', address, megabits)
-      await within(namespace, `route add default via 10.213.${i}.1`)
+      await within(namespace, `route add default via ${net}.${i}.1`)
     }
-    return { peers, router, sent: () => receivedBy(router), detour, remove }
+    return { peers, router, range: `${net}.0.0/16`, remove }
   } catch {
     await remove()
     return null
   }
+}
+
+/** A link between two routers, which all their peers share. */
+export interface Link {
+  /** Bytes that have crossed it so far, in both directions and with headers. */
+  carried(): number
+  /** Routes what the first router receives over it to a TUN device. What is written back to that goes on as usual. */
+  detour(device: string): Promise<void>
+}
+
+const LINK = 'between'
+
+/** @param megabits bandwidth in Mbit/s, in each direction; null for no limit */
+export async function linkRouters(a: Namespaces, b: Namespaces, megabits: number | null): Promise<Link> {
+  await within(a.router, `link add ${LINK} type veth peer name ${LINK} netns ${b.router}`)
+  await connect(a.router, LINK, '10.212.0.1', megabits)
+  await connect(b.router, LINK, '10.212.0.2', megabits)
+  await within(a.router, `route add ${b.range} via 10.212.0.2`)
+  await within(b.router, `route add ${a.range} via 10.212.0.1`)
+  const detour = async (device: string) => {
+    await within(a.router, `link set ${device} up`)
+    await within(a.router, `route add default dev ${device} table 1`)
+    await within(a.router, `rule add iif ${LINK} lookup 1`)
+  }
+  return { carried: () => bytesThrough(a.router, LINK), detour }
 }
 
 /** Brings a device up. A limited one has a queue of 200 ms, like a home router. */
@@ -76,8 +99,10 @@ async function connect(namespace: string, device: string, address: string, megab
   await execute('tc', ['-n', namespace, 'qdisc', 'add', 'dev', device, 'root', ...filter])
 }
 
-function receivedBy(router: string): number {
-  const listing = execFileSync('ip', ['-n', router, '-json', '-stats', 'link', 'show', 'type', 'veth'])
-  const ports = JSON.parse(listing.toString()) as { stats64?: { rx: { bytes: number } } }[]
-  return sum(ports.map(({ stats64 }) => stats64?.rx.bytes ?? 0))
+function bytesThrough(namespace: string, device: string): number {
+  const listing = execFileSync('ip', ['-n', namespace, '-json', '-stats', 'link', 'show', 'dev', device])
+  const [{ stats64 }] = JSON.parse(listing.toString()) as {
+    stats64: Record<'rx' | 'tx', { bytes: number }>
+  }[]
+  return stats64.rx.bytes + stats64.tx.bytes
 }

@@ -2,12 +2,13 @@
 
   python contestants.py ddp|diloco|hivemind --job FOLDER --out FOLDER --worker N [--join ADDRESS] [options]
 
-runs one of three machines. The first one prints its address, {"type": "address"}, which the others receive as --join.
+runs one machine. The first one prints its address, {"type": "address"}, which the others receive as --join.
 Each machine prints {"type": "began"} before its first step, and {"type": "step"} after each step of the shared model.
 The first one also prints the held-out loss. Everything listens on --host only.
 
 `ddp` and `diloco` are started by torchrun with elastic restarts. If a machine is lost, the others continue from the last
-checkpoint, provided that the first machine, which hosts the rendezvous, is still running.
+checkpoint, provided that the first machine, which hosts the rendezvous, is still running. Their slower workers do
+less between two exchanges, so that the fast ones wait little.
 """
 
 import argparse
@@ -17,13 +18,14 @@ import os
 import re
 import socket
 import sys
+import threading
 import time
 from typing import Any
 
 try:
     import torch
     import torch.distributed as dist
-    from job import Inner, Job, Net, Pace, say, schedule
+    from job import Inner, Job, Net, Pace, say
 except ImportError as error:
     print(json.dumps({"error": f"torch failed to load: {error} (in {sys.executable})"}), flush=True)
     sys.exit(1)
@@ -43,16 +45,19 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--worker", type=int, default=0)
     parser.add_argument("--join", help="address of the first machine")
     parser.add_argument("--rate", type=float, default=3e-3, help="peak learning rate")
-    parser.add_argument("--steps", type=int, default=1000, help="steps until the learning rate reaches its minimum")
-    parser.add_argument("--local-steps", type=int, default=50, help="diloco: local steps between two outer steps")
+    parser.add_argument("--steps", type=int, default=1000, help="steps of the fastest worker until the rate has fallen")
+    parser.add_argument("--accumulate", type=int, default=1, help="ddp: batches of the fastest worker in a step")
+    parser.add_argument("--local-steps", type=int, default=50, help="diloco: steps of the fastest worker in a round")
+    parser.add_argument("--momentum", type=float, default=0.5, help="diloco: of the outer optimizer")
     parser.add_argument("--target-batch", type=int, default=2048, help="hivemind: sequences per epoch")
     parser.add_argument("--matchmaking", type=float, default=3, help="hivemind: seconds to form a group")
+    parser.add_argument("--refresh", type=float, default=0.5, help="hivemind: seconds between uses of the DHT")
     parser.add_argument("--averaging-timeout", type=float, default=15, help="hivemind: seconds")
     parser.add_argument("--validate-every", type=float, default=4, help="seconds between validations")
     return parser.parse_args()
 
 
-def launch(options: argparse.Namespace) -> None:
+def launch(job: Job, options: argparse.Namespace) -> None:
     """Starts a machine under torchrun. The first machine hosts the rendezvous store."""
     from torch.distributed import run
 
@@ -68,16 +73,17 @@ def launch(options: argparse.Namespace) -> None:
         say("address", address=address)
     os.environ["TORCH_DISABLE_SHARE_RDZV_TCP_STORE"] = "1"
     os.environ["GLOO_SOCKET_IFNAME"] = options.device
+    job.wait_for_others()
     run.main(
         [
-            "--nnodes=2:3",
+            f"--nnodes=2:{job.workers}",
             "--nproc-per-node=1",
             "--rdzv-backend=c10d",
             f"--rdzv-endpoint={address}",
             "--rdzv-id=bench",
             f"--rdzv-conf=is_host=0,last_call_timeout={LAST_CALL_SECONDS}",
             f"--local-addr={options.host}",
-            "--max-restarts=3",
+            "--max-restarts=100",
             *sys.argv,
         ]
     )
@@ -132,7 +138,8 @@ def ddp(job: Job, options: argparse.Namespace) -> None:
     from torch.distributed.algorithms.ddp_comm_hooks import default_hooks
 
     rank, workers = join_group(job)
-    net, pace = Net(job), Pace(job)
+    net, batches = Net(job), job.share_of(options.accumulate)
+    pace = Pace(job.step_seconds + (batches - 1) * job.gradient_seconds)
     # One bucket, so that no part of the gradient leaves before the emulated step has ended.
     parallel = torch.nn.parallel.DistributedDataParallel(net, gradient_as_bucket_view=True, bucket_cap_mb=25)
 
@@ -144,40 +151,39 @@ def ddp(job: Job, options: argparse.Namespace) -> None:
 
     parallel.register_comm_hook(None, all_reduce)
     optimizer = Inner(net.groups, job.inner, options.rate)
-    rates = schedule(optimizer, job.inner["warmupSteps"], options.steps)
-    shared = SharedModel(job, net, options, optimizer=optimizer, rates=rates)
+    shared = SharedModel(job, net, options, optimizer=optimizer)
     say("began")
     pace.begin()
-    for rows in job.batches(rank, workers, seed=shared.step):
+    for rows in job.batches(rank, workers, seed=shared.step, size=batches):
         optimizer.zero_grad(set_to_none=True)
-        parallel(rows).backward()
+        # Every sequence has the same weight, whichever worker reads it.
+        (parallel(rows) * batches / options.accumulate).backward()
         pace.begin()
         clip(net, job)
+        optimizer.schedule(shared.step, options.steps)
         optimizer.step()
-        rates.step()
         shared.stepped()
 
 
 def diloco(job: Job, options: argparse.Namespace) -> None:
     """Algorithm 1 of arXiv 2311.08105, in 16 bits. The paper's outer rate of 0.7 and momentum of 0.9 are slower here."""
     rank, workers = join_group(job)
-    net, pace = Net(job), Pace(job)
+    net, pace, local_steps = Net(job), Pace(job.step_seconds), job.share_of(options.local_steps)
     optimizer = Inner(net.groups, job.inner, options.rate)
-    rates = schedule(optimizer, job.inner["warmupSteps"], options.steps)
     anchor = torch.nn.Parameter(torch.nn.utils.parameters_to_vector(net.parameters()).detach())
-    outer = torch.optim.SGD([anchor], lr=1, momentum=0.5, nesterov=True)
-    shared = SharedModel(job, net, options, optimizer=optimizer, rates=rates, outer=outer)
+    outer = torch.optim.SGD([anchor], lr=1, momentum=options.momentum, nesterov=True)
+    shared = SharedModel(job, net, options, optimizer=optimizer, outer=outer)
     anchor.data = torch.nn.utils.parameters_to_vector(net.parameters()).detach()
     say("began")
-    for step, rows in enumerate(job.batches(rank, workers, seed=shared.step), 1):
+    for step, rows in enumerate(job.batches(rank, workers, seed=shared.step)):
         pace.begin()
         optimizer.zero_grad(set_to_none=True)
         net(rows).backward()
         clip(net, job)
+        optimizer.schedule((shared.step + step % local_steps / local_steps) * options.local_steps, options.steps)
         optimizer.step()
-        rates.step()
         pace.rest()
-        if step % options.local_steps == 0:
+        if (step + 1) % local_steps == 0:
             change = (anchor.data - torch.nn.utils.parameters_to_vector(net.parameters()).detach()).half()
             dist.all_reduce(change)
             anchor.grad = change.float() / workers
@@ -195,7 +201,7 @@ def hivemind(job: Job, options: argparse.Namespace) -> None:
     dht = hivemind.DHT(initial_peers=options.join and [options.join], start=True, **here)
     if options.join is None:
         say("address", address=str(dht.get_visible_maddrs()[0]))
-    net, pace = Net(job), Pace(job)
+    net, pace = Net(job), Pace(job.step_seconds)
     optimizer = hivemind.Optimizer(
         dht=dht,
         run_id="bench",
@@ -208,14 +214,14 @@ def hivemind(job: Job, options: argparse.Namespace) -> None:
         state_averaging_compression=Uniform8BitQuantization(),
         matchmaking_time=options.matchmaking,
         averaging_timeout=options.averaging_timeout,
+        tracker_opts={"min_refresh_period": options.refresh},
         verbose=True,
     )
-    # All workers reach the end of their schedules together.
-    rates = schedule(optimizer.opt, job.inner["warmupSteps"], round(options.steps * job.speed))
+    throttle(optimizer.tracker.should_report_progress, options.refresh)
     # The emulated step includes the inner optimizer, but not what hivemind does around it.
     optimizer.opt.register_step_post_hook(lambda *_: pace.rest())
     logging.getLogger("hivemind").addHandler(AveragingMonitor(job.worker))
-    job.wait_for_others()
+    began = job.wait_for_others()
     say("began")
     say("settled")
     validated = time.monotonic()
@@ -224,11 +230,28 @@ def hivemind(job: Job, options: argparse.Namespace) -> None:
         optimizer.zero_grad()
         net(rows).backward()
         clip(net, job)
+        # By the clock, so that all workers reach the end of the schedule together, also those that have been away.
+        optimizer.opt.schedule((time.time() - began) / (job.step_seconds * job.speed), options.steps)
         optimizer.step()
-        rates.step()
         if job.worker == 0 and time.monotonic() - validated >= options.validate_every:
             job.validate(net, step=optimizer.local_epoch)
             validated = time.monotonic()
+
+
+def throttle(event: threading.Event, seconds: float) -> None:
+    """Lets an event be set at most once in this time.
+
+    hivemind stores its progress in the DHT after every step. With steps as short as these, that alone fills a slow link.
+    """
+    set_event, last = event.set, -seconds
+
+    def set_if_due() -> None:
+        nonlocal last
+        if time.monotonic() - last >= seconds:
+            last = time.monotonic()
+            set_event()
+
+    event.set = set_if_due  # type: ignore[method-assign]
 
 
 class AveragingMonitor(logging.Handler):
@@ -250,10 +273,14 @@ def look() -> None:
     found, reason = None, None
     try:
         import hivemind
+        from hivemind.compression import Uniform8BitQuantization
 
+        # With a newer NumPy this fails, and hivemind would train on without averaging.
+        codec = Uniform8BitQuantization()
+        codec.extract(codec.compress(torch.arange(4.0), None))
         found = hivemind.__version__
     except Exception as error:  # noqa: BLE001 - it uses functions that newer versions of PyTorch have removed
-        reason = f"it fails to load with PyTorch {torch.__version__}: {error}"
+        reason = f"it fails ({error}); pip install torch==2.9.1 hivemind==1.1.12 numpy==2.2.6 gives one that works"
     print(json.dumps({"ready": True, "torch": torch.__version__, "hivemind": found, "reason": reason}), flush=True)
 
 
@@ -261,9 +288,9 @@ def main() -> None:
     options = parse_arguments()
     if options.method == "look":
         return look()
-    if options.method != "hivemind" and "RANK" not in os.environ:
-        return launch(options)
     job = Job(options.job, options.out, options.worker)
+    if options.method != "hivemind" and "RANK" not in os.environ:
+        return launch(job, options)
     {"ddp": ddp, "diloco": diloco, "hivemind": hivemind}[options.method](job, options)
 
 

@@ -1,6 +1,6 @@
 """What all PyTorch contestants of `skein bench peers` share: model, text, validation and emulated device speeds.
 
-job.ts writes the folder of the job. The model is the one in skein's engine `torch`.
+peers-bench.ts writes the folder of the job. The model is the one in skein's engine `torch`.
 """
 
 import json
@@ -32,6 +32,8 @@ class Job:
         self.described, self.inner = described["model"], described["inner"]
         steps = described["secondsPerStep"]
         self.workers, self.step_seconds = len(steps), steps[worker] * described["muonCost"]
+        # Muon's part of that time does not grow with the batch size.
+        self.gradient_seconds = steps[worker]
         self.speed = min(steps) / steps[worker]
         self.context = self.described["sizes"]["context"]
         self.train = self.read("train.i32", torch.int32)
@@ -40,22 +42,33 @@ class Job:
     def read(self, name: str, kind: torch.dtype) -> torch.Tensor:
         return torch.frombuffer(bytearray((self.folder / name).read_bytes()), dtype=kind)
 
-    def batches(self, part: int = 0, parts: int = 1, seed: int = 0) -> Iterator[torch.Tensor]:
-        """Yields batches forever. An epoch visits each window of the text once, in random order, split among `parts`."""
+    def batches(self, part: int = 0, parts: int = 1, seed: int = 0, size: int = 1) -> Iterator[torch.Tensor]:
+        """Yields batches forever. An epoch visits each window of the text once, in random order, split among `parts`.
+
+        Each has `size` times the job's batch size.
+        """
+        batch = size * self.inner["batch"]
         generator = torch.Generator().manual_seed(seed)
         while True:
             offset = int(torch.randint(self.context, (1,), generator=generator))
             starts = torch.arange(offset, len(self.train) - self.context, self.context)
             order = starts[torch.randperm(len(starts), generator=generator)][part::parts]
-            for rows in order.split(self.inner["batch"]):
-                if len(rows) == self.inner["batch"]:
+            for rows in order.split(batch):
+                if len(rows) == batch:
                     yield torch.stack([self.train[row : row + self.context + 1] for row in rows.tolist()]).long()
 
-    def wait_for_others(self, key: str = "ready") -> None:
-        """Waits until every worker is ready, so that startup time does not count."""
-        (self.out / f"{key}-{self.worker}").touch()
-        while any(not (self.out / f"{key}-{worker}").exists() for worker in range(self.workers)):
+    def wait_for_others(self) -> float:
+        """Waits until every worker is ready, so that startup time does not count. Returns when that first happened."""
+        marks = [self.out / f"ready-{worker}" for worker in range(self.workers)]
+        if not marks[self.worker].exists():
+            marks[self.worker].touch()
+        while not all(mark.exists() for mark in marks):
             time.sleep(0.01)
+        return max(mark.stat().st_mtime for mark in marks)
+
+    def share_of(self, steps: int) -> int:
+        """The steps that this worker takes while the fastest takes `steps`."""
+        return max(1, round(steps * self.speed))
 
     def validate(self, model: torch.nn.Module, **fields: object) -> None:
         with torch.inference_mode():
@@ -97,6 +110,12 @@ class Inner(torch.optim.AdamW):
 
     def __init__(self, groups: list[dict[str, Any]], inner: dict[str, Any], rate: float):
         super().__init__(groups, lr=rate, betas=(inner["beta1"], inner["beta2"]), eps=inner["epsilon"], fused=True)
+        self.peak, self.warmup = rate, inner["warmupSteps"]
+
+    def schedule(self, step: float, steps: int) -> None:
+        """The shape of the recipe: warm-up, constant until 40 %, then a line down. It stays at a tenth, and trains on."""
+        for group in self.param_groups:
+            group["lr"] = self.peak * min((step + 1) / self.warmup, 1, max(0.1, (1 - step / steps) / 0.6))
 
     @torch.no_grad()
     def step(self, closure: None = None) -> None:  # type: ignore[override]
@@ -114,19 +133,12 @@ class Inner(torch.optim.AdamW):
         super().step()
 
 
-def schedule(optimizer: Inner, warmup: int, steps: int) -> torch.optim.lr_scheduler.LambdaLR:
-    """The shape of the recipe: warm-up, constant until 40 %, then a line down. It stays at a tenth, and trains on."""
-    return torch.optim.lr_scheduler.LambdaLR(
-        optimizer, lambda step: min((step + 1) / warmup, 1, max(0.1, (1 - step / steps) / 0.6))
-    )
-
-
 class Pace:
     """Emulates a device whose steps take a fixed time. As in src/training/engine/pace.ts, shorter sleeps make up for a step that
     was delayed on this machine."""
 
-    def __init__(self, job: Job) -> None:
-        self.seconds, self.began, self.late = job.step_seconds, time.perf_counter(), 0.0
+    def __init__(self, seconds: float) -> None:
+        self.seconds, self.began, self.late = seconds, time.perf_counter(), 0.0
 
     def begin(self) -> None:
         self.began = time.perf_counter()

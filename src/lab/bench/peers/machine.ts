@@ -41,11 +41,6 @@ export class Machine {
     void this.#closed.then(() => onMessage(null))
   }
 
-  /** The process groups of this machine. */
-  get groups(): readonly number[] {
-    return [this.#child.pid, this.#worker].filter((pid) => typeof pid === 'number')
-  }
-
   /** The last line on stderr, or the reason why the process failed to start. */
   get lastOutput(): string {
     return this.#lastOutput.trim().split('\n').at(-1) ?? ''

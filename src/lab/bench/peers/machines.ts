@@ -2,9 +2,10 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Command } from '../engine/contestant.js'
+import type { Rejoinable } from './churn.js'
 import { Machine, type Message } from './machine.js'
 import { type Network, type Place, runIn } from './network.js'
-import type { Training, TrainingEvent, Victim } from './training.js'
+import type { TrainingEvent, Victim } from './training.js'
 
 /** What a line of a machine's output means. */
 export type News =
@@ -19,13 +20,16 @@ export interface Program {
   readonly coordinator: number
   /** @param first the address of the first machine; null for that one */
   command(machine: number, place: Place, folder: string, first: string | null): Command
+  /** What is added to the command of a machine that was killed, and comes back. */
+  readonly rejoining: readonly string[]
   read(message: Message): News | null
 }
 
-export class Machines implements Training {
+export class Machines implements Rejoinable {
   readonly #folder: string
   readonly #machines: Machine[] = []
   readonly #sent: ReturnType<Network['counter']>
+  #first: string | null = null
   #running = 0
   #isEnding = false
 
@@ -38,12 +42,20 @@ export class Machines implements Training {
   ) {
     this.#folder = mkdtempSync(join(parent, 'turn-'))
     this.#sent = network.counter()
-    this.#start(null)
+    this.#start(0)
   }
 
   async kill(victim: Victim): Promise<void> {
     const { coordinator } = this.program
     this.#machines.find((_, i) => (i === coordinator) === (victim === 'coordinator'))?.kill()
+  }
+
+  leave(machine: number): void {
+    this.#machines[machine].kill()
+  }
+
+  rejoin(machine: number): void {
+    this.#start(machine, this.program.rejoining)
   }
 
   async end(): Promise<void> {
@@ -52,24 +64,23 @@ export class Machines implements Training {
     rmSync(this.#folder, { recursive: true, force: true })
   }
 
-  #start(first: string | null): void {
-    const number = this.#machines.length
+  #start(number: number, more: readonly string[] = []): void {
     const place = this.network.places[number]
-    const command = runIn(place.namespace, this.program.command(number, place, this.#folder, first))
-    const machine: Machine = new Machine(command, (message) =>
-      message === null ? this.#onExit(machine) : this.#handle(this.program.read(message)),
+    const command = this.program.command(number, place, this.#folder, this.#first)
+    const machine: Machine = new Machine(
+      runIn(place.namespace, { ...command, arguments: [...command.arguments, ...more] }),
+      (message) => (message === null ? this.#onExit(machine) : this.#handle(this.program.read(message))),
     )
-    this.#machines.push(machine)
+    this.#machines[number] = machine
     this.#running++
   }
 
   #handle(news: News | null): void {
     if (news === null || this.#isEnding) return
-    if (news.type === 'address')
-      while (this.#machines.length < this.program.machines) this.#start(news.address)
-    else if (news.type !== 'loss') this.listener(news)
-    else
-      this.listener({ ...news, bytes: this.#sent(new Set(this.#machines.flatMap(({ groups }) => groups))) })
+    if (news.type === 'address') {
+      this.#first ??= news.address
+      while (this.#machines.length < this.program.machines) this.#start(this.#machines.length)
+    } else this.listener(news.type === 'loss' ? { ...news, bytes: this.#sent() } : news)
   }
 
   #onExit(machine: Machine): void {

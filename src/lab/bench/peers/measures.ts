@@ -1,13 +1,13 @@
 // The measurements of `skein bench peers`: the time to a target loss, and the recovery time after a kill.
 
 import { sum } from '../../../base/statistics.js'
-import { procFile, statOf, treeOf } from '../process-tree.js'
+import { procFile, statOf, TICKS_PER_SECOND, treeOf } from '../process-tree.js'
 import type { Start, Training, TrainingEvent, Victim } from './training.js'
 
 export interface Reached {
   /** Time since the first training step; null if the loss was not reached in time. */
   readonly seconds: number | null
-  /** Bytes sent by all machines until then; null if unknown. */
+  /** Bytes between the clusters until then; null if unknown. */
   readonly bytes: number | null
   /** Seconds and loss of each validation. */
   readonly curve: [number, number][]
@@ -26,7 +26,7 @@ export interface Timing {
   readonly stepMs: number
 }
 
-export const defaultTiming: Timing = { startMs: 90_000, lossMs: 400_000, calmMs: 15_000, stepMs: 60_000 }
+export const defaultTiming: Timing = { startMs: 180_000, lossMs: 400_000, calmMs: 15_000, stepMs: 60_000 }
 
 /** Thrown if a contestant could not be measured; the message says why. */
 export class NotMeasured extends Error {}
@@ -169,8 +169,6 @@ async function observe<Result>(
     await (running as Training | null)?.end()
   }
 }
-
-const TICKS_PER_SECOND = 100
 
 /** Processor time of all processes but the bench's, and what a hypervisor gave to other guests. */
 function secondsOfOthers(): number {

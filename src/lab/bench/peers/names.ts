@@ -1,4 +1,4 @@
-// The contestants of `skein bench peers`, and the lines between their machines.
+// The contestants of `skein bench peers`, and the lines between their two clusters.
 export const contestantNames = ['skein', 'ddp', 'hivemind', 'diloco', 'alone'] as const
 export type ContestantName = (typeof contestantNames)[number]
 
@@ -10,19 +10,26 @@ export const contestantTitles: Readonly<Record<ContestantName, string>> = {
   alone: 'the fastest worker alone',
 }
 
+/** As in peers/race.yaml: the first half is one cluster, and the second half the other. */
+export const MACHINES = 8
+
 /** From the fastest to the slowest. */
-export const lineNames = ['unlimited', 'fast', 'slow'] as const
+export const lineNames = ['unlimited', 'fast', 'slow', 'thin', 'churn'] as const
 export type LineName = (typeof lineNames)[number]
 
 export interface Line {
   readonly title: string
-  /** Of each machine, in each direction; null for no limit. */
+  /** Shared by the machines of a cluster, in each direction; null for no limit. */
   readonly megabits: number | null
   readonly roundTripMs: number
+  /** Whether workers come and go. */
+  readonly hasChurn?: true
 }
 
 export const lines: Readonly<Record<LineName, Line>> = {
   unlimited: { title: 'no limit', megabits: null, roundTripMs: 0 },
   fast: { title: '100 Mbit/s', megabits: 100, roundTripMs: 0 },
   slow: { title: '10 Mbit/s, 40 ms', megabits: 10, roundTripMs: 40 },
+  thin: { title: '2 Mbit/s, 40 ms', megabits: 2, roundTripMs: 40 },
+  churn: { title: '2 Mbit/s, 40 ms, with churn', megabits: 2, roundTripMs: 40, hasChurn: true },
 }

@@ -13,14 +13,15 @@ import type { SwarmFile } from '../../../protocol/swarmfile/schema.js'
 import { describeModel } from '../../../training/engine/torch/torch-engine.js'
 import { modelOf } from '../../../training/model/models.js'
 import { packageVersion, thisMachine } from '../result.js'
-import { jobSettings, probePython, type Settings, settingsOf } from './contestants.js'
+import { withChurn } from './churn.js'
+import { contestantSettings, probePython, type Settings } from './contestants.js'
 import { Machines, type Program } from './machines.js'
 import { type ContestantName, type LineName, lineNames, lines } from './names.js'
 import { hasNamespaces, loopback, NAMESPACES_NEED, openLine } from './network.js'
 import { jobText, type PeersResult, type PeersRow } from './peers-row.js'
 import { SkeinProgram } from './skein-program.js'
 import { torchCommand, torchProgram } from './torch-program.js'
-import type { Start } from './training.js'
+import type { TrainingEvent } from './training.js'
 import { type Rules, takeTurn } from './turns.js'
 
 export interface PeersBench {
@@ -32,6 +33,8 @@ export interface PeersBench {
   /** Factor on the length of every contestant's schedule. */
   readonly stretch: number
   readonly rounds: number
+  /** Whether the pauses after kills are measured too. */
+  readonly kills: boolean
   /** Command that runs a Python with PyTorch. */
   readonly python: string
   /** Path of the skein command. */
@@ -66,11 +69,14 @@ export async function measurePeers(bench: PeersBench, rules: Rules): Promise<Pee
     const network = await open(line)
     try {
       for (const contestant of names.filter((name) => name !== 'alone' || line === chosen[0])) {
-        const { program, description } = programOf(settingsOf(contestant, line), bench, job)
-        const start: Start = (listener) => new Machines(program(), network, folder, listener)
-        const kills = contestant !== 'alone' && line === chosen.at(-1)
+        const { program, description } = programOf(contestantSettings[contestant], bench, job)
+        const steady = (listener: (event: TrainingEvent) => void) =>
+          new Machines(program(), network, folder, listener)
+        const isSwarm = contestant !== 'alone'
+        const start = isSwarm && lines[line].hasChurn ? withChurn(steady) : steady
+        const kills = isSwarm && bench.kills && line === chosen.findLast((one) => !lines[one].hasChurn)
         const row = await takeTurn({ contestant, line, round, start, kills }, rules)
-        settings[`${contestant}, ${lines[line].title}`] = description
+        settings[contestant] = description
         rows.push(row)
         watcher.measured(row)
       }
@@ -81,7 +87,7 @@ export async function measurePeers(bench: PeersBench, rules: Rules): Promise<Pee
 
   try {
     mkdirSync(job)
-    await writeJob(job, readSwarmFile('trio', jobSettings(corpus)))
+    await writeJob(job, readSwarmFile('race', jobSettings(corpus)))
     // A line that cannot be made must not turn up after the others were measured.
     for (const line of chosen) await (await open(line)).close()
     for (let round = 1; round <= rounds; round++) for (const line of chosen) await takeTurns(round, line)
@@ -106,10 +112,20 @@ export async function measurePeers(bench: PeersBench, rules: Rules): Promise<Pee
 
 async function lookForTorch({ only, python }: PeersBench, signal: AbortSignal) {
   const leftOut: Record<string, string> = {}
-  if (only.every((name) => 'file' in settingsOf(name, 'unlimited'))) return { torch: null, leftOut }
+  if (only.every((name) => 'file' in contestantSettings[name])) return { torch: null, leftOut }
   const { torch, hivemind, reason } = await probePython(torchCommand(python, ['look']), signal)
   if (reason !== null && only.includes('hivemind')) leftOut.hivemind = reason
   return { torch: hivemind === null ? torch : `${torch}, hivemind ${hivemind}`, leftOut }
+}
+
+/** The settings that make a swarm file describe the job: the model and the fastest device of `race`, and the dataset. */
+function jobSettings(corpus: string | undefined): string[] {
+  const { run, devices } = readSwarmFile('race', [])
+  return [
+    `run.model=${JSON.stringify(run.model)}`,
+    `devices.secondsPerStep=${JSON.stringify(devices.secondsPerStep)}`,
+    ...(corpus === undefined ? [] : [`run.data.corpus=${JSON.stringify(corpus)}`]),
+  ]
 }
 
 function programOf(
@@ -124,14 +140,14 @@ function programOf(
   }
   const { file } = settings
   const peers = readSwarmFile(file, []).peers.map(({ name }) => name)
-  // It is validated after every round, as often as the others.
+  // It is validated about as often as the others.
   const set = [
     ...jobSettings(corpus),
-    `run.stop.versions=${length}`,
-    `run.validation.everyVersions=${peers.length}`,
+    `run.stop={ steps: ${length} }`,
+    `run.validation.everyVersions=${peers.length === 1 ? 1 : 4}`,
   ]
   const program = () => new SkeinProgram({ script, file, peers, set })
-  return { program, description: `skein peer ${file} --stop-after ${length}` }
+  return { program, description: `skein peer ${file}, for ${length} steps of all workers` }
 }
 
 /** Writes what all contestants share, for Python to read: the initial model, the dataset and the validation batches. */

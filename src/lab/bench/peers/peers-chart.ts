@@ -51,7 +51,7 @@ export function peersChart({ rows, loss: target }: PeersResult): Chart {
   }
   return {
     name: 'peers',
-    title: `Three unequal workers train to a loss of ${target}`,
+    title: `Unequal workers train to a loss of ${target}`,
     spec: spec as Chart['spec'],
   }
 }

@@ -3,7 +3,7 @@ import { basename } from 'node:path'
 import * as z from 'zod'
 import { median } from '../../../base/statistics.js'
 import { resultSchema } from '../result.js'
-import { type LineName, lineNames } from './names.js'
+import { type LineName, lineNames, MACHINES } from './names.js'
 
 const seconds = z.number().nonnegative().nullable()
 
@@ -19,11 +19,11 @@ export const peersRowSchema = z.strictObject({
     .int()
     .nonnegative()
     .nullable()
-    .describe('Bytes sent by all workers until then; null if unknown.'),
+    .describe('Bytes between the clusters until then; null if unknown.'),
   afterWorker: seconds
     .optional()
     .describe(
-      'Time from killing a worker to the next step of the others; null for never. Only on the slowest link.',
+      'Time from killing a worker to the next step of the others; null for never. Only on the slowest link without churn.',
     ),
   afterCoordinator: seconds
     .optional()
@@ -102,4 +102,4 @@ export function mergeResults(earlier: PeersResult, later: PeersResult): PeersRes
 
 /** What has to be equal, besides the loss, for rounds to be comparable. */
 export const jobText = (corpus: string | undefined, stretch: number): string =>
-  `${corpus === undefined ? 'the built-in stories' : basename(corpus)}${stretch === 1 ? '' : `, --stretch ${stretch}`}`
+  `${corpus === undefined ? 'the built-in stories' : basename(corpus)} with ${MACHINES} workers${stretch === 1 ? '' : `, --stretch ${stretch}`}`

@@ -18,6 +18,7 @@ export interface SkeinSwarm {
 
 export class SkeinProgram implements Program {
   readonly machines: number
+  readonly rejoining = ['--resume']
   coordinator = 0
   #hasBegun = false
 
@@ -55,8 +56,8 @@ export class SkeinProgram implements Program {
         this.coordinator = this.swarm.peers.indexOf(record.leader)
         return null
       case 'voters':
-        // Every peer now holds the outer state, so any of them can be lost.
-        return record.next === null && record.voters.length === this.machines ? { type: 'settled' } : null
+        // The leader can be lost once two other peers vote.
+        return record.next === null && record.voters.length >= 3 ? { type: 'settled' } : null
       case 'applied':
         return { type: 'step', atMs }
       case 'validated':

@@ -4,7 +4,7 @@ import { packageRoot } from '../../../base/node/package-root.js'
 import { pythonCommand } from '../engine/commands.js'
 import type { Command } from '../engine/contestant.js'
 import type { Program } from './machines.js'
-import { MACHINES } from './network.js'
+import { MACHINES } from './names.js'
 
 const script = fileURLToPath(new URL('src/lab/bench/peers/contestants.py', packageRoot))
 
@@ -20,7 +20,7 @@ export const torchCommand = (python: string, args: readonly string[]): Command =
     MALLOC_TRIM_THRESHOLD_: String(2 ** 34),
   },
   remedy:
-    'run python3 -m venv torch && torch/bin/pip install torch==2.9.1 hivemind==1.1.12, and add --python torch/bin/python; or measure only skein with --only skein',
+    'run python3 -m venv torch && torch/bin/pip install torch==2.9.1 hivemind==1.1.12 numpy==2.2.6, and add --python torch/bin/python; or measure only skein with --only skein',
 })
 
 /**
@@ -33,6 +33,7 @@ export function torchProgram(settings: readonly string[], python: string, job: s
   return {
     machines: MACHINES,
     coordinator: 0,
+    rejoining: [],
     command: (machine, { address, device }, folder, first) => {
       const options = { job, out: folder, worker: machine, host: address, device, join: first }
       const given = Object.entries(options).filter(([, value]) => value !== null)

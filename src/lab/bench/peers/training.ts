@@ -11,7 +11,7 @@ export type TrainingEvent =
   | { readonly type: 'settled' }
   /** The shared model was updated with what the machines learned. */
   | { readonly type: 'step'; readonly atMs: number }
-  /** The validation loss, and the bytes that all machines have sent so far; null if unknown. */
+  /** The validation loss, and the bytes between the clusters so far; null if unknown. */
   | { readonly type: 'loss'; readonly atMs: number; readonly loss: number; readonly bytes: number | null }
   /** No machine is training any more. */
   | { readonly type: 'ended'; readonly reason: string }

@@ -1,0 +1,30 @@
+# The swarm of `skein bench peers`: eight workers of four speeds in two clusters. The recipe chooses all hyperparameters.
+#   skein up race --corpus tinyshakespeare.txt
+name: race
+
+run:
+  model: { kind: llama, preset: nano, width: 64, context: 64 }   # 75k parameters
+  # These four are the settings that `skein up solo` has once a second cluster has joined.
+  recipe: auto
+  outer: { aggregate: true }
+  compression: { codec: int4 }
+  apart: train
+  startPeers: 8
+  stop: { steps: 5900 }
+
+clusters:
+  - name: north
+  - name: south
+
+# Several times what a step needs, so that the workers do not wait for each other's cores.
+devices: { secondsPerStep: [0.07] }
+
+peers:
+  - { name: anser, cluster: north }
+  - { name: branta, cluster: north, slowdown: 1.25 }
+  - { name: cygnus, cluster: north, slowdown: 1.5 }
+  - { name: grus, cluster: north, slowdown: 2.5 }
+  - { name: ardea, cluster: south }
+  - { name: ciconia, cluster: south, slowdown: 1.25 }
+  - { name: egretta, cluster: south, slowdown: 1.5 }
+  - { name: platalea, cluster: south, slowdown: 2.5 }
