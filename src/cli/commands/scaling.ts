@@ -12,7 +12,7 @@ import {
   type Scaling,
   scalingOf,
 } from '../../lab/experiments/scaling.js'
-import { bytes, count, loss, percent } from '../../views/format/format.js'
+import { bytes, clean, count, loss, percent } from '../../views/format/format.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
 import type { CommandContext, ExitCode } from '../context.js'
 
@@ -26,7 +26,7 @@ export function addScaling(program: Command, context: CommandContext, exit: (cod
     .argument('<folder>', 'folder of `skein lab`, as in runs/scaling')
     .summary('fits power laws to a lab over model sizes')
     .description(
-      'Fits the loss in the rows of a lab as a power law of model size, tokens and compute, with a floor if that predicts better. Forecasts the largest run from the others, and compares several clusters with one; each peer stands for a cluster. Runs that diverged are left out.',
+      'Fits the loss in the rows of a lab as a power law of model size, tokens and compute, with a floor if that predicts better. Forecasts the largest run from the others, and compares several clusters with one; each peer stands for a cluster. Each value of an axis named `method` gets its own laws. Runs that diverged are left out.',
     )
     .option('--json', 'prints one JSON document and nothing else; example: --json > scaling.json', false)
     .addHelpText(
@@ -60,8 +60,9 @@ async function rowsIn(folder: string): Promise<readonly Row[]> {
 }
 
 function lines({ floor, laws, worths }: Scaling, columns = 120): string {
+  const method = laws[0].method === undefined ? [] : [methodColumn]
   return [
-    ...tableLines(laws, lawColumns, columns),
+    ...tableLines(laws, [...method, ...lawColumns], columns),
     '',
     'N: parameters without embeddings; D: tokens; C = 6 N D.',
     ...floorLines(floor),
@@ -69,7 +70,7 @@ function lines({ floor, laws, worths }: Scaling, columns = 120): string {
     ...(worths.length === 0
       ? ['no rows with one cluster at several lengths: nothing to compare more clusters with']
       : [
-          ...tableLines(worths, worthColumns, columns),
+          ...tableLines(worths, [...method, ...worthColumns], columns),
           '',
           'Efficiency: the share of the tokens that a single cluster needs for the same loss. More clusters pay off as long as an',
           'exchange takes fewer local steps than shown. For that, a link has to carry the given number of bytes per local step',
@@ -106,6 +107,8 @@ const number = <Line>(title: string, text: (line: Line) => string, spare = 0): C
 })
 
 const symbols: Readonly<Record<Law['by'], string>> = { size: 'N', tokens: 'D', compute: 'C' }
+
+const methodColumn = words<Pick<Law, 'method'>>('method', ({ method = '' }) => clean(method))
 
 const lawColumns: readonly Column<Law>[] = [
   number('clusters', ({ clusters }) => String(clusters)),

@@ -6,6 +6,8 @@ import type { Row } from './row.js'
 
 /** The data of one row; each peer represents a cluster. */
 export interface Point {
+  /** The row's value on the axis `method`, if the sweep has one. Each method has laws of its own. */
+  readonly method?: string
   readonly clusters: number
   /** N in the laws: parameters without embeddings. */
   readonly size: number
@@ -18,8 +20,7 @@ export interface Point {
 }
 
 /** How the loss of a given number of clusters depends on one quantity. */
-export interface Law {
-  readonly clusters: number
+export interface Law extends Pick<Point, 'method' | 'clusters'> {
   readonly by: Amount
   /** What the points have in common; null for compute, where each point uses the best size. */
   readonly at: { readonly size: number } | { readonly tokens: number } | null
@@ -68,34 +69,40 @@ export function scalingOf(points: readonly Point[]): Scaling {
 }
 
 export const pointsOf = (rows: readonly Row[]): readonly Point[] =>
-  rows.flatMap(({ peers: clusters, nonEmbedding: size, parameters, tokens, meanSteps, loss }) =>
-    tokens === null || meanSteps === null || loss === null
-      ? []
-      : [{ clusters, size, parameters, tokens: tokens.mean, steps: meanSteps.mean, loss: loss.mean }],
-  )
+  rows.flatMap(({ settings, peers: clusters, nonEmbedding: size, parameters, tokens, meanSteps, loss }) => {
+    if (tokens === null || meanSteps === null || loss === null) return []
+    const measured = { tokens: tokens.mean, steps: meanSteps.mean, loss: loss.mean }
+    return [{ method: settings.method, clusters, size, parameters, ...measured }]
+  })
 
 /** The points of one law in ascending order. */
-interface Line extends Pick<Law, 'clusters' | 'by' | 'at'> {
+interface Line extends Pick<Law, 'method' | 'clusters' | 'by' | 'at'> {
   readonly points: readonly Point[]
 }
 
 function linesOf(points: readonly Point[]): readonly Line[] {
-  return groupsOf(points, ({ clusters }) => clusters).flatMap((own) => {
-    const { clusters } = own[0]
+  const ofMethods = [...new Set(points.map(({ method }) => method))].map((method) =>
+    points.filter((point) => point.method === method),
+  )
+  const ofClusters = ofMethods.flatMap((some) => groupsOf(some, ({ clusters }) => clusters))
+  return ofClusters.flatMap((own) => {
+    const { method, clusters } = own[0]
     const lines: readonly Line[] = [
       ...groupsOf(own, amounts.tokens).map((some) => ({
+        method,
         clusters,
         by: 'size' as const,
         at: { tokens: some[0].tokens },
         points: sorted(some, amounts.size),
       })),
       ...groupsOf(own, amounts.size).map((some) => ({
+        method,
         clusters,
         by: 'tokens' as const,
         at: { size: some[0].size },
         points: sorted(some, amounts.tokens),
       })),
-      { clusters, by: 'compute', at: null, points: frontierOf(own) },
+      { method, clusters, by: 'compute', at: null, points: frontierOf(own) },
     ]
     return lines.filter((line) => new Set(line.points.map(amounts[line.by])).size >= 2)
   })
@@ -119,8 +126,8 @@ const floorOf = (points: readonly Point[]): LossFloor =>
   lossFloorOf(linesOf(points).flatMap((line) => (line.by === 'compute' ? [] : [samplesOf(line)])))
 
 function lawOf(line: Line, all: readonly Point[], floor: number): Law {
-  const { clusters, by, at } = line
-  return { clusters, by, at, law: fitPowerLaw(samplesOf(line), floor), heldOut: heldOutOf(line, all) }
+  const { method, clusters, by, at } = line
+  return { method, clusters, by, at, law: fitPowerLaw(samplesOf(line), floor), heldOut: heldOutOf(line, all) }
 }
 
 /** Points of similar size are excluded from the fit, and from the estimate of the floor. */
@@ -138,7 +145,8 @@ function worthsOf(points: readonly Point[], laws: readonly Law[]): readonly Clus
   return points.flatMap((point) => {
     const { clusters, size, parameters, tokens, steps, loss } = point
     const alone = laws.find(
-      ({ clusters, at }) => clusters === 1 && at !== null && 'size' in at && at.size === size,
+      ({ method, clusters, at }) =>
+        method === point.method && clusters === 1 && at !== null && 'size' in at && at.size === size,
     )
     if (clusters === 1 || alone === undefined) return []
     const efficiency = placeOf(alone.law, loss) / tokens

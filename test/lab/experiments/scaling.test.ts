@@ -56,6 +56,18 @@ describe('The scaling of a sweep', () => {
     )
   const points = madeOf(lossOf)
 
+  it('keeps the laws of two methods apart, and compares clusters within a method', () => {
+    const better = madeOf((...point) => 0.8 * lossOf(...point))
+    const { laws, worths } = scalingOf([
+      ...points.map((point) => ({ ...point, method: 'published' })),
+      ...better.map((point) => ({ ...point, method: 'recipe' })),
+    ])
+    const factorOf = (method: string) => laws.filter((law) => law.method === method)[0].law.factor
+    near(factorOf('recipe') / factorOf('published'), 0.8)
+    assert.equal(worths.length, 24)
+    for (const { efficiency } of worths) near(efficiency, 0.5)
+  })
+
   it('fits laws over sizes for each length, over lengths for each size, and over compute', () => {
     const { floor, laws } = scalingOf(points)
     const own = laws.filter(({ clusters }) => clusters === 4)
