@@ -1,56 +1,69 @@
-# Can small devices on slow links train together? 16 of them, at home and on the move (arXiv 2409.13198, edge computing).
-#   skein lab peers/edge.yaml               # about 10 minutes on 2 free cores; --quick: a few
-# Training needs 20 bytes of memory per parameter (AdamW, and the parameters at the start of the round), plus the activations
-# of two sequences. The event `engine` has the engine's full memory plan.
+# Can 16 weak devices on slow links replace one cluster, in the same time (arXiv 2409.13198, edge computing)?
+# It needs text that is not repeated: see "Results of the papers" in docs/experiments.md.
+#   skein lab edge --corpus gcide.txt       # about 10 minutes on 2 free cores; --quick: a few
 name: edge
 run:
-  model: { preset: nano, width: 32, context: 64 }   # 36k parameters
+  model: { kind: llama, preset: nano, context: 64 } # 31k parameters
   data: { shards: 16 }
-  inner: { batch: 2 }
-  outer: { bufferSize: 16 }
-  localSteps: 50
+  inner: { batch: 4 }
+  compression: { codec: int4, downlink: int4 }
   startPeers: 16
   replicas: 1
-  validation: { everyVersions: 16, batches: 32 }
-  stop: { steps: 4800 }
+  validation: { everyVersions: 160, batches: 144 }
+  checkpoints: { everyVersions: 10000 }
+  stop: { minutes: 8 }
 clusters: [{ name: homes }]
-links: [{ within: homes, bytesPerSecond: 1250000, latencyMs: 30 }]
-devices: { count: 16, secondsPerStep: { median: 1, spread: 0.7 } }
+links: [{ within: homes, bytesPerSecond: 1250000 }]
+devices: { count: 16, secondsPerStep: [0.5, 1, 1, 2] }
 sweep:
-  seeds: [1, 2, 3]
-  warmStart:
-    run.stop: { steps: 800 }
-    run.inner.batch: 8
-    run.outer: { method: sgd, learningRate: 1 }
-    run.startPeers: 1
-    devices.count: 1
-  tune: { seeds: [11], at: { codec: fp32 } }
-  baseline: { method: sync }
+  seeds: [1, 2]
+  tune: { seeds: [11], at: { link: 10 Mbit/s } }
+  baseline: { method: cluster }
+  except: [{ link: 0.5 Mbit/s, method: [half a cluster, quarter of a cluster, cluster with AdamW] }]
   quick:
-    run.stop.steps: 3200
-    sweep.except: [{ method: [aligned, sync-short, no-grace] }]
+    run.stop.minutes: 2
+    sweep.except: [{ method: [half a cluster, cluster with AdamW, Local-SGD] }]
   vary:
-    line:
-      10 Mbit/s: { links.0.bytesPerSecond: 1250000 }
+    link:                                           # of each device
+      10 Mbit/s: { links.0.bytesPerSecond: 1250000, links.0.latencyMs: 30 }
       0.5 Mbit/s: { links.0.bytesPerSecond: 62500, links.0.latencyMs: 100 }
-    codec:
-      fp32: {}
-      int4: { run.compression.codec: int4 }
-    method:
-      sync:
+    method:                                         # all validate on the same 576 sequences
+      skein: { run.recipe: auto, run.inner.method: muon }
+      Local-SGD:                                    # as published: AdamW, and synchronous rounds
         run.grace: all
         run.dylu: false
-        run.outer.learningRate: { tune: [0.7, 0.5, 1] }
-      dn-dylu:
-        run.outer.learningRate: { tune: [0.7, 0.5, 1] }
-      aligned:                                      # dn-dylu, with rounds that end together in spite of slow links
-        run.align: true
-        run.outer.learningRate: { tune: [0.7, 0.5, 1] }
-      sync-short:                                   # control: synchronous rounds as short as those of dn-dylu
-        run.grace: all
-        run.dylu: false
-        run.localSteps: { meanStepsOf: { method: dn-dylu } }
-        run.outer.learningRate: { tune: [0.7, 0.5, 1] }
-      no-grace:                                     # control: dn-dylu, but workers never share a version
-        run.grace: 0
-        run.outer.learningRate: { tune: [0.35, 0.5] }
+        run.localSteps: 8
+        run.inner.scheduleSteps: 3200
+        run.inner.learningRate: { tune: [0.02, 0.01] }
+        run.outer: { learningRate: 1, momentum: 0.5, bufferSize: 16 }
+      # One machine stands for a cluster with a data-parallel batch. It reads 72 sequences a second, like all devices together.
+      cluster:
+        devices: { count: 1, secondsPerStep: [0.5] }
+        run.startPeers: 1
+        run.inner.batch: 36
+        run.validation.batches: 16
+        run.recipe: auto
+        run.inner.method: muon
+      half a cluster:
+        devices: { count: 1, secondsPerStep: [0.5] }
+        run.startPeers: 1
+        run.inner.batch: 18
+        run.validation.batches: 32
+        run.recipe: auto
+        run.inner.method: muon
+      quarter of a cluster:
+        devices: { count: 1, secondsPerStep: [0.5] }
+        run.startPeers: 1
+        run.inner.batch: 9
+        run.validation.batches: 64
+        run.recipe: auto
+        run.inner.method: muon
+      cluster with AdamW:
+        devices: { count: 1, secondsPerStep: [0.5] }
+        run.startPeers: 1
+        run.inner.batch: 36
+        run.validation.batches: 16
+        run.data.shards: 1
+        run.inner.scheduleSteps: 960
+        run.inner.learningRate: { tune: [0.02, 0.01] }
+        run.outer: { method: sgd, learningRate: 1 }

@@ -23,9 +23,26 @@ sweep:
     run.startPeers: 1
     devices.count: 1
   baseline: { method: diloco }
-  quick: { run.model.preset: nano, run.stop.steps: 400, sweep.warmStart: null }
+  quick:
+    run.model.preset: nano
+    run.stop.steps: 400
+    sweep.warmStart: null
+    sweep.except: [{ method: one-worker-4x }]
   vary:
     method:                                         # each has the learning rate that is best in heterogeneity.yaml
       diloco: { run.grace: all, run.dylu: false, run.outer.learningRate: 1 }
       async-nesterov: { run.dylu: false, run.outer.method: nesterov, run.outer.learningRate: 0.05 }
       dn-dylu: { run.outer.learningRate: 1 }
+      one-worker:                                   # the fastest, on as many tokens
+        devices: { count: 1, secondsPerStep: [0.58] }
+        run.startPeers: 1
+        run.data.shards: 1
+        run.outer: { method: sgd, learningRate: 1 }
+      one-worker-4x:                                # the same with four times the batch size, as in data-parallel training
+        devices: { count: 1, secondsPerStep: [2.32] }
+        run.startPeers: 1
+        run.data.shards: 1
+        run.outer: { method: sgd, learningRate: 1 }
+        run.inner.batch: 32
+        run.validation: { everyVersions: 2, batches: 8 }
+        run.stop.steps: 600
