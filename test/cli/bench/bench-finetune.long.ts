@@ -46,6 +46,12 @@ describe('skein bench finetune', () => {
     if (process.platform === 'linux') assert.ok((own.peakBytes ?? 0) > 100e6, stdout)
   })
 
+  it('asks for a test set to tune on', async () => {
+    const { code, stderr } = await bench('--tune')
+    assert.equal(code, 2)
+    assert.match(stderr, /--tune needs questions.*\nwhat to do: name them with --test/)
+  })
+
   it('says how to get TRL before it trains', async () => {
     const { code, stderr } = await bench('--python', 'no-such-python')
     assert.equal(code, 7)

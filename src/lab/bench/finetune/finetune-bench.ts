@@ -1,12 +1,9 @@
-// Fine-tunes a model with skein's defaults, and then with TRL at the epochs and the rate that skein chooses for AdamW.
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
+// Fine-tunes a model with skein's defaults and with TRL, and scores both results with `skein eval`.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { packageRoot } from '../../../base/node/package-root.js'
-import { UserError } from '../../../base/user-error.js'
 import { loadGenesis } from '../../../peer/join/founding.js'
 import { runPaths } from '../../../peer/store/run-paths.js'
 import { whitensAdapters } from '../../../protocol/recipe/choices.js'
@@ -16,9 +13,10 @@ import { type RunRecord, recordsOf } from '../../../protocol/records.js'
 import { withValues } from '../../../protocol/swarmfile/fitted.js'
 import { runSchema } from '../../../protocol/swarmfile/run-schema.js'
 import { pythonCommand } from '../engine/commands.js'
-import type { Command } from '../engine/contestant.js'
-import { watchMemory } from '../peak-memory.js'
 import { type BenchResult, packageVersion, thisMachine } from '../result.js'
+import { countRightAnswers, GENERAL_ANSWER_TOKENS, writeGeneralQuestions } from './general-questions.js'
+import { type Cost, timedRun } from './timed-run.js'
+import { byScore, type Score, type Settings, tune } from './tuning.js'
 
 export interface FinetuneJob {
   /** The folder of a model saved by transformers. */
@@ -26,34 +24,51 @@ export interface FinetuneJob {
   readonly corpus: string
   /** Texts to measure the loss of both results on. */
   readonly tests: readonly string[]
+  /** Each trainer runs with the seeds from 1 to this. */
+  readonly seeds: number
+  /** Whether TRL is tuned on the first test, instead of getting the settings that skein chooses for AdamW. */
+  readonly tune: boolean
   readonly python: string
   /** The program `skein`. */
   readonly script: string
 }
 
-export interface FinetuneRow {
+export interface FinetuneRow extends Settings, Cost {
   readonly trainer: 'skein' | 'trl'
-  readonly passes: number
-  readonly rate: number
-  /** From the start of the program to its end. */
-  readonly seconds: number
-  /** Of all its processes; null except on Linux. */
-  readonly peakBytes: number | null
+  readonly seed: number
   /** In nats per token, for each of the tests. */
   readonly losses: readonly number[]
+  /** The share of exact answers in the first test; null if it has no answers. */
+  readonly accuracy: number | null
+  /** Right answers to the 100 general questions. */
+  readonly general: number
 }
+
+export interface FinetuneResult extends BenchResult<FinetuneRow> {
+  /** Right answers of the base model to the general questions. */
+  readonly generalBefore: number
+  /** TRL's runs with the first seed while it was tuned. */
+  readonly trials: readonly FinetuneRow[]
+}
+
+export interface FinetuneWatcher {
+  began(what: string): void
+  measured(row: FinetuneRow): void
+}
+
+const scoreOf = ({ accuracy, losses }: FinetuneRow): Score => ({ accuracy, loss: losses[0] })
 
 const trlScript = fileURLToPath(new URL('src/lab/bench/finetune/with_trl.py', packageRoot))
 
-/** @param began told what is measured next @throws UserError if a trainer fails */
+/** @throws UserError if a trainer fails */
 export async function measureFinetune(
   job: FinetuneJob,
-  began: (what: string) => void,
+  watcher: FinetuneWatcher,
   stop: AbortSignal,
-): Promise<BenchResult<FinetuneRow>> {
+): Promise<FinetuneResult> {
   const [model, corpus] = [job.model, job.corpus].map((path) => resolve(path))
   const skein = (...args: string[]) =>
-    measured(
+    timedRun(
       {
         label: `skein ${args[0]}`,
         file: process.execPath,
@@ -64,7 +79,7 @@ export async function measureFinetune(
       stop,
     )
   const trl = (...args: string[]) =>
-    measured(
+    timedRun(
       {
         ...pythonCommand(job.python, [trlScript, ...args]),
         label: `TRL in ${job.python}`,
@@ -72,30 +87,43 @@ export async function measureFinetune(
       },
       stop,
     )
-  const lossesOf = async (trained: string) => {
-    const losses: number[] = []
-    for (const test of job.tests)
-      losses.push(JSON.parse((await skein('eval', trained, '--corpus', test, '--json')).output).loss)
-    return losses
-  }
   const torch = (await trl()).output.trim()
   const folder = await mkdtemp(join(tmpdir(), 'skein-bench-finetune-'))
-  try {
-    const [ours, theirs] = [join(folder, 'skein'), join(folder, 'trl')]
-    began('skein')
-    const { output, ...own } = await skein(
-      'up',
-      'finetune',
-      '--from',
-      model,
+  const [out, questions, answers] = ['model', 'general.jsonl', 'answers.jsonl'].map((name) =>
+    join(folder, name),
+  )
+
+  async function generalOf(trained: string): Promise<number> {
+    await rm(answers, { force: true })
+    await skein(
+      'eval',
+      trained,
       '--corpus',
-      corpus,
-      '--engine',
-      'onnx-cpu',
-      '--out',
-      ours,
-      '--json',
+      questions,
+      '--answers',
+      answers,
+      '--length',
+      `${GENERAL_ANSWER_TOKENS}`,
     )
+    return countRightAnswers(answers)
+  }
+
+  /** Scores the model in `out`, and deletes it. */
+  async function rowOf(run: Omit<FinetuneRow, 'losses' | 'accuracy' | 'general'>): Promise<FinetuneRow> {
+    const results: { loss: number; exactMatch?: number }[] = []
+    for (const test of job.tests)
+      results.push(JSON.parse((await skein('eval', out, '--corpus', test, '--json')).output))
+    const losses = results.map(({ loss }) => loss)
+    const row = { ...run, losses, accuracy: results[0]?.exactMatch ?? null, general: await generalOf(out) }
+    await rm(out, { recursive: true, force: true })
+    watcher.measured(row)
+    return row
+  }
+
+  async function withSkein(seed: number) {
+    watcher.began(`skein, seed ${seed}`)
+    const options = ['--engine', 'onnx-cpu', '--seed', `${seed}`, '--out', out, '--json']
+    const { output, cost } = await skein('up', 'finetune', '--from', model, '--corpus', corpus, ...options)
     const records: RunRecord[] = output
       .trim()
       .split('\n')
@@ -103,17 +131,36 @@ export async function measureFinetune(
     const [{ config, pass, parameters, tokensPerStep = 0 }] = recordsOf(records, 'run-started')
     const { stop: rule, adapter } = runSchema.parse(config)
     const settings = { passes: epochCount(rule, pass) ?? 1, rate: recordsOf(records, 'tuned')[0].innerRate }
-    const first = { trainer: 'skein', ...settings, ...own, losses: await lossesOf(ours) } as const
-    began('TRL')
-    const forTrl = (await settingsWithAdamw(ours, { parameters, tokensPerStep })) ?? settings
-    const { seconds, peakBytes } = await trl(
-      JSON.stringify({ model, corpus, out: theirs, ...forTrl, rank: adapter?.rank, alpha: adapter?.alpha }),
-    )
-    return {
-      bench: 'finetune',
-      machine: thisMachine({ onnxruntime: packageVersion('onnxruntime-node'), torch }),
-      rows: [first, { trainer: 'trl', ...forTrl, seconds, peakBytes, losses: await lossesOf(theirs) }],
+    const usual = (await settingsWithAdamw(out, { parameters, tokensPerStep })) ?? settings
+    const lora = { rank: adapter?.rank, alpha: adapter?.alpha }
+    return { usual, lora, row: await rowOf({ trainer: 'skein', seed, ...settings, ...cost }) }
+  }
+
+  try {
+    await writeGeneralQuestions(questions)
+    const generalBefore = await generalOf(model)
+    const { usual, lora, row } = await withSkein(1)
+    const rows = [row]
+    for (let seed = 2; seed <= job.seeds; seed++) rows.push((await withSkein(seed)).row)
+
+    const withTrl = async ({ passes, rate }: Settings, seed: number) => {
+      watcher.began(`TRL, seed ${seed}`)
+      const { cost } = await trl(JSON.stringify({ model, corpus, out, seed, passes, rate, ...lora }))
+      return rowOf({ trainer: 'trl', seed, passes, rate, ...cost })
     }
+    const trials: FinetuneRow[] = []
+    const trial = async (settings: Settings) => {
+      const row = await withTrl(settings, 1)
+      trials.push(row)
+      return { ...settings, ...scoreOf(row), row }
+    }
+    // TRL only has to match skein's worst seed.
+    const target = rows.map(scoreOf).sort(byScore)[rows.length - 1]
+    const first = job.tune ? (await tune(usual, target, trial)).row : await withTrl(usual, 1)
+    rows.push(first)
+    for (let seed = 2; seed <= job.seeds; seed++) rows.push(await withTrl(first, seed))
+    const machine = thisMachine({ onnxruntime: packageVersion('onnxruntime-node'), torch })
+    return { bench: 'finetune', machine, generalBefore, rows, trials }
   } finally {
     await rm(folder, { recursive: true, force: true })
   }
@@ -126,7 +173,7 @@ export async function measureFinetune(
 async function settingsWithAdamw(
   folder: string,
   sizes: Pick<ModelFacts, 'parameters' | 'tokensPerStep'>,
-): Promise<Pick<FinetuneRow, 'passes' | 'rate'> | null> {
+): Promise<Settings | null> {
   const genesis = await loadGenesis(runPaths(folder).genesis)
   if (genesis?.data.packing === undefined || !whitensAdapters(genesis.run)) return null
   const run = withValues(genesis.run, { 'inner.method': 'adamw' })
@@ -138,28 +185,3 @@ async function settingsWithAdamw(
 
 const TRL_REMEDY =
   'give conversations as JSON Lines with `messages`; for TRL, run python3 -m venv trl && trl/bin/pip install trl peft, and add --python trl/bin/python'
-
-/** Runs a program to its end. */
-async function measured({ label, file, arguments: args, remedy }: Command, stop: AbortSignal) {
-  stop.throwIfAborted()
-  const beganMs = performance.now()
-  const child = spawn(file, args, { stdio: ['ignore', 'pipe', 'pipe'] })
-  const interrupt = () => child.kill('SIGINT')
-  stop.addEventListener('abort', interrupt)
-  const peak = child.pid === undefined ? () => null : watchMemory(child.pid)
-  let [output, errors] = ['', '']
-  child.stdout.setEncoding('utf8').on('data', (text) => {
-    output += text
-  })
-  child.stderr.setEncoding('utf8').on('data', (text) => {
-    errors = (errors + text).slice(-2_000)
-  })
-  const [code] = await once(child, 'close').catch((error: Error) => {
-    errors = error.message
-    return [null]
-  })
-  stop.removeEventListener('abort', interrupt)
-  const figures = { output, seconds: (performance.now() - beganMs) / 1000, peakBytes: peak() }
-  if (code === 0) return figures
-  throw new UserError('engine', `${label} failed: ${errors.trim().split('\n').slice(-2).join(' ')}`, remedy)
-}

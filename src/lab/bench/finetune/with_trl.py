@@ -6,6 +6,7 @@ import timeit
 
 import peft
 import torch
+import transformers
 import trl
 from datasets import Dataset
 
@@ -19,13 +20,14 @@ def seconds_per_product(dtype: torch.dtype) -> float:
 FASTEST = min(torch.float32, torch.bfloat16, key=seconds_per_product)
 
 
-def train(model: str, corpus: str, out: str, passes: float, rate: float, rank: int, alpha: int) -> None:
+def train(model: str, corpus: str, out: str, seed: int, passes: float, rate: float, rank: int, alpha: int) -> None:
     with open(corpus, encoding="utf-8-sig") as lines:
         conversations = [json.loads(line)["messages"] for line in lines if line.strip()]
     pairs = Dataset.from_list([{"prompt": messages[:-1], "completion": messages[-1:]} for messages in conversations])
     # Gradient checkpointing, which is the default, would make it slower.
     settings = trl.SFTConfig(
         output_dir=out,
+        seed=seed,
         num_train_epochs=passes,
         learning_rate=rate,
         per_device_train_batch_size=8,
@@ -37,6 +39,7 @@ def train(model: str, corpus: str, out: str, passes: float, rate: float, rank: i
         disable_tqdm=True,
         model_init_kwargs={"dtype": FASTEST},
     )
+    transformers.set_seed(seed)  # for the initial adapters, which are made before the trainer sets it
     lora = peft.LoraConfig(r=rank, lora_alpha=alpha, target_modules="all-linear", task_type="CAUSAL_LM")
     trainer = trl.SFTTrainer(model, args=settings, train_dataset=pairs, peft_config=lora)
     trainer.train()
