@@ -5,7 +5,7 @@ name: palsgd
 run:
   model: { kind: llama, preset: nano, context: 64 } # 31k parameters
   data: { shards: 4 }
-  inner: { batch: 8 }
+  inner: { batch: 8, learningRate: 0.04 }           # the best of 0.02 to 0.08 for diloco-19
   outer: { bufferSize: 4, learningRate: 1, momentum: 0.5 }
   grace: all
   dylu: false
@@ -18,7 +18,7 @@ clusters: [{ name: lab }]
 links: [{ within: lab, bytesPerSecond: 1600000, latencyMs: 2 }]
 devices: { count: 4 }
 sweep:
-  seeds: [1, 2, 3]
+  seeds: [1, 2]
   warmStart:                                        # PALSGD begins with a data-parallel phase, here on one machine
     run.stop: { steps: 200 }
     run.inner: { batch: 32, learningRate: 0.01 }
@@ -36,25 +36,21 @@ sweep:
         run.localSteps: 1
         run.stop.versions: 4864
         run.inner.method: gradient
-        run.inner.learningRate: { tune: [0.01, 0.02] }
+        run.inner.learningRate: 0.08                # the best of 0.01 to 0.08, and level with 0.04
         run.outer: { method: adamw, bufferSize: 4, beta2: 0.95 }
         run.validation.everyVersions: 512
       diloco-19:
         run.localSteps: 19
         run.stop.versions: 256
-        run.inner.learningRate: { tune: [0.01, 0.02] }
       palsgd-19:
         run.localSteps: 21
         run.stop.versions: 256
         run.inner.pull: { probability: 0.1, strength: 0.02 }
-        run.inner.learningRate: { tune: [0.01, 0.02] }
       diloco-64:
         run.localSteps: 64
         run.stop.versions: 76
-        run.inner.learningRate: { tune: [0.01, 0.02] }
       palsgd-64:
         run.localSteps: 71
         run.stop.versions: 76
         run.inner.pull.probability: 0.1
         run.inner.pull.strength: { tune: [0.1, 0.02] }
-        run.inner.learningRate: { tune: [0.01, 0.02] }

@@ -10,13 +10,13 @@ run:
   compression: { codec: int4 }
   apart: train
   startPeers: 8
-  stop: { steps: 5900 }
+  stop: { steps: 7000 }
 
 clusters:
   - name: north
   - name: south
 
-# Several times what a step needs, so that the workers do not wait for each other's cores.
+# More than a step needs. Two cores of a Xeon at 2 GHz are nearly busy with all eight workers.
 devices: { secondsPerStep: [0.07] }
 
 peers:

@@ -3,7 +3,9 @@ import assert from 'node:assert/strict'
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { mock } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { churnTiming, withChurn } from '../../../src/lab/bench/peers/churn.js'
 import { Machines } from '../../../src/lab/bench/peers/machines.js'
 import { loopback, runIn } from '../../../src/lab/bench/peers/network.js'
 import { SkeinProgram } from '../../../src/lab/bench/peers/skein-program.js'
@@ -90,5 +92,34 @@ describe('skein as a contestant', () => {
     assert.equal(skein.read({ type: 'assigned', time }), null)
     skein.read({ type: 'leader', time, leader: 'b' })
     assert.equal(skein.coordinator, 1)
+  })
+})
+
+describe('Churn', () => {
+  beforeEach(() => mock.timers.enable({ apis: ['setTimeout'] }))
+  afterEach(() => mock.timers.reset())
+
+  it('kills one machine at a time once training has begun, and none after the end', async () => {
+    const log: string[] = []
+    let report = (_: TrainingEvent) => {}
+    const training = withChurn((listener) => {
+      report = listener
+      return {
+        leave: (machine) => log.push(`${machine} leaves`),
+        rejoin: (machine) => log.push(`${machine} rejoins`),
+        kill: async () => {},
+        end: async () => {},
+      }
+    })(() => {})
+    const pass = (ms: number) => {
+      for (let passed = 0; passed < ms; passed += 1000) mock.timers.tick(1000)
+    }
+    pass(churnTiming.everyMs)
+    assert.deepEqual(log, [])
+    report({ type: 'began', atMs: 0 })
+    pass(2 * churnTiming.everyMs)
+    await training.end()
+    pass(churnTiming.everyMs)
+    assert.deepEqual(log, ['4 leaves', '4 rejoins', '1 leaves', '1 rejoins'])
   })
 })

@@ -13,7 +13,7 @@ export type Settings = {
 
 /** They were chosen for tinyshakespeare, its default loss and the thin link; docs/measurements.md lists what else was tried. */
 export const contestantSettings: Readonly<Record<ContestantName, Settings>> = {
-  skein: { file: 'race', length: 5900 },
+  skein: { file: 'race', length: 7000 },
   alone: { file: 'solo', length: 3600 },
   ddp: { args: 'ddp --rate 0.024 --accumulate 6', length: 225 },
   hivemind: { args: 'hivemind --rate 0.012 --target-batch 3000 --matchmaking 3 --refresh 2', length: 2900 },

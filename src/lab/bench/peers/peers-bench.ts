@@ -3,6 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { packageRoot } from '../../../base/node/package-root.js'
 import { openSplit } from '../../../base/node/token-file.js'
 import { dataShape, loadDataset } from '../../../peer/dataset/dataset.js'
 import { readSwarmFile } from '../../../peer/swarm-source.js'
@@ -87,7 +89,7 @@ export async function measurePeers(bench: PeersBench, rules: Rules): Promise<Pee
 
   try {
     mkdirSync(job)
-    await writeJob(job, readSwarmFile('race', jobSettings(corpus)))
+    await writeJob(job, readSwarmFile(readyMade('race'), jobSettings(corpus)))
     // A line that cannot be made must not turn up after the others were measured.
     for (const line of chosen) await (await open(line)).close()
     for (let round = 1; round <= rounds; round++) for (const line of chosen) await takeTurns(round, line)
@@ -110,6 +112,9 @@ export async function measurePeers(bench: PeersBench, rules: Rules): Promise<Pee
   }
 }
 
+/** The path, because the bare name would mean a file of that name in the current folder, if there is one. */
+const readyMade = (name: string): string => fileURLToPath(new URL(`peers/${name}.yaml`, packageRoot))
+
 async function lookForTorch({ only, python }: PeersBench, signal: AbortSignal) {
   const leftOut: Record<string, string> = {}
   if (only.every((name) => 'file' in contestantSettings[name])) return { torch: null, leftOut }
@@ -120,7 +125,7 @@ async function lookForTorch({ only, python }: PeersBench, signal: AbortSignal) {
 
 /** The settings that make a swarm file describe the job: the model and the fastest device of `race`, and the dataset. */
 function jobSettings(corpus: string | undefined): string[] {
-  const { run, devices } = readSwarmFile('race', [])
+  const { run, devices } = readSwarmFile(readyMade('race'), [])
   return [
     `run.model=${JSON.stringify(run.model)}`,
     `devices.secondsPerStep=${JSON.stringify(devices.secondsPerStep)}`,
@@ -138,7 +143,7 @@ function programOf(
     const description = `${settings.args} --steps ${length}`
     return { program: () => torchProgram(description.split(' '), python, job), description }
   }
-  const { file } = settings
+  const file = readyMade(settings.file)
   const peers = readSwarmFile(file, []).peers.map(({ name }) => name)
   // It is validated about as often as the others.
   const set = [
@@ -147,7 +152,7 @@ function programOf(
     `run.validation.everyVersions=${peers.length === 1 ? 1 : 4}`,
   ]
   const program = () => new SkeinProgram({ script, file, peers, set })
-  return { program, description: `skein peer ${file}, for ${length} steps of all workers` }
+  return { program, description: `skein peer ${settings.file}, for ${length} steps of all workers` }
 }
 
 /** Writes what all contestants share, for Python to read: the initial model, the dataset and the validation batches. */
