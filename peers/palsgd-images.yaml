@@ -18,7 +18,7 @@ clusters: [{ name: lab }]
 links: [{ within: lab, bytesPerSecond: 1270000, latencyMs: 2 }]
 devices: { count: 4 }
 sweep:
-  seeds: [1, 2, 3]
+  seeds: [1, 2]
   warmStart:                                        # PALSGD begins with a data-parallel phase, here on one machine
     run.stop: { steps: 60 }
     run.inner: { batch: 64, learningRate: 0.01 }

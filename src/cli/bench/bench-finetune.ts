@@ -123,12 +123,19 @@ function linesOf({ machine, rows, generalBefore }: FinetuneResult, tests: readon
     right('seed', ({ seed }) => String(seed)),
     ...measures(tests),
   ]
-  const secondsOf = (name: FinetuneRow['trainer']) =>
-    median(rows.filter(({ trainer }) => trainer === name).map(({ seconds }) => seconds))
+  const speedupIn = (time: (row: FinetuneRow) => number) => {
+    const medianOf = (name: string) => median(rows.filter(({ trainer }) => trainer === name).map(time))
+    return (medianOf('trl') / medianOf('skein')).toFixed(2)
+  }
+  // Other programs distort the elapsed time much more than the processor time.
+  const inProcessorTime =
+    rows[0].processorSeconds === null
+      ? ''
+      : `, or ${speedupIn(({ processorSeconds }) => processorSeconds ?? 0)} times in processor time`
   return [
     ...resultTable({ machine, rows }, columns, Number.POSITIVE_INFINITY),
     '',
     `general: right answers to 100 model-labelled questions; the base model has ${generalBefore}.`,
-    `skein is ${(secondsOf('trl') / secondsOf('skein')).toFixed(2)} times as fast as TRL.`,
+    `skein is ${speedupIn(({ seconds }) => seconds)} times as fast as TRL${inProcessorTime}.`,
   ]
 }

@@ -18,7 +18,7 @@ interface Rule {
 
 const few = '--stop-after 2 --set run.localSteps=10'
 const nano = '--set run.model.preset=nano'
-const fewTokens = '{ 0.26M: { run.stop.tokens: 5120 }, 0.5M: { run.stop.tokens: 10240 }, 1M: {} }'
+const fewTokens = '{ 0.25M: { run.stop.tokens: 5120 }, 0.5M: { run.stop.tokens: 10240 } }'
 const relayPlaceholder = `/ip4/${address}/tcp/4001/p2p/12D3Koo...`
 const relayAddress = new RegExp(`/ip4/${address}/tcp/4001/p2p/\\w+(?=\\s)`)
 
@@ -33,6 +33,7 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
   [/^podman /, { needs: 'Podman and a base image' }],
   [/--hosts /, { needs: 'SSH servers; network/bed/hosts.bed.ts has them' }],
   [/^zcat .*gcide/, { needs: "Debian's dict-gcide" }],
+  [/datasets\/fashion-mnist/, { needs: "Debian's dataset-fashion-mnist" }],
   [/^ollama /, { needs: 'Ollama' }],
   [/^skein install /, withPython({ append: '--dry-run' })],
   [/cuda|--gpu/, { needs: 'an NVIDIA GPU' }],
@@ -68,6 +69,7 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
     /^skein lab friends/,
     { append: "--quick --set 'devices.secondsPerStep=[10]' --set run.validation.batches=2" },
   ],
+  [/^skein lab scaling --corpus/, { needs: 'an hour; its quick version is run' }],
   [/^skein lab scaling/, { append: `--set 'sweep.vary.tokens=${fewTokens}' --set run.validation.batches=2` }],
   [/^skein lab/, { append: '--quick --set run.stop.steps=40' }],
   [/^skein storm/, { append: '--seeds 2' }],
@@ -110,7 +112,6 @@ function supply(folder: string, page: string): void {
   const files: Record<string, string> = {
     'my-texts/page.txt': text,
     'tinyshakespeare.txt': text,
-    'wikitext2-valid.txt': text,
     'gcide.txt': text,
     'stories.csv': `title,story\n${'Geese,The geese flew south.\n'.repeat(100)}`,
     'tickets.csv': `text,category\n${'My card is lost.,card\n'.repeat(100)}`,

@@ -26,7 +26,7 @@ describe('The tuning of a rival', () => {
       accuracy: accuracyOf(at),
       loss: 1,
     }))
-    assert.equal(tried.join(', '), '2 at 0.5, 2 at 1, 2 at 2, 2 at 4, 3 at 1, 3 at 2, 4 at 1, 4 at 2')
+    assert.equal(tried.join(', '), '2 at 0.5, 2 at 1, 2 at 2, 2 at 4, 2 at 8, 3 at 1, 3 at 2, 4 at 1, 4 at 2')
     assert.equal(chosen, '4 at 2')
   })
 

@@ -14,7 +14,7 @@ export interface Score {
 
 /** Multiples of the settings that skein would choose for AdamW. */
 const EPOCH_FACTORS = [0.25, 0.375, 0.5, 0.75, 1, 1.5]
-const RATE_FACTORS = [0.5, 1, 2, 4]
+const RATE_FACTORS = [0.5, 1, 2, 4, 8]
 
 /** Negative if `a` is better: more accurate, or as accurate with a lower loss. */
 export const byScore = (a: Score, b: Score): number =>
