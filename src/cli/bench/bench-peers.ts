@@ -119,7 +119,7 @@ To install a suitable Python environment:
 }
 
 /** At this loss, the model writes real words. The initial loss is 5.5. */
-const DEFAULT_LOSS = { stories: 0.8, corpus: 1.6 }
+const DEFAULT_LOSS = { stories: 0.9, corpus: 1.6 }
 
 async function benchContestants(
   { io, script }: CommandContext,
