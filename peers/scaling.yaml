@@ -16,8 +16,7 @@ sweep:
   baseline: { clusters: one }
   except: [{ tokens: 0.75M, clusters: [two, four] }]
   quick:
-    sweep.vary.tokens: { 0.25M: { run.stop.tokens: 256000 }, 0.5M: { run.stop.tokens: 512000 } }
-    sweep.except: [{ parameters: 175k }, { method: recipe }, { clusters: two }]
+    sweep.except: [{ parameters: [52k, 175k] }, { method: recipe }, { clusters: two }]
   vary:
     parameters:                                     # without embeddings
       6k: { run.model.width: 16, run.model.hidden: 44 }

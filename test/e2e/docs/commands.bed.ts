@@ -18,7 +18,7 @@ interface Rule {
 
 const few = '--stop-after 2 --set run.localSteps=10'
 const nano = '--set run.model.preset=nano'
-const fewTokens = '{ 0.25M: { run.stop.tokens: 5120 }, 0.5M: { run.stop.tokens: 10240 } }'
+const fewTokens = '{ 0.75M: { run.stop.tokens: 5120 }, 3M: { run.stop.tokens: 10240 } }'
 const relayPlaceholder = `/ip4/${address}/tcp/4001/p2p/12D3Koo...`
 const relayAddress = new RegExp(`/ip4/${address}/tcp/4001/p2p/\\w+(?=\\s)`)
 
