@@ -75,7 +75,7 @@ describe('Ready-made swarms', () => {
     })
     assert.deepEqual(
       trained,
-      ['crowd', 'finetune', 'hierarchy', 'own-model', 'solo', 'trio', 'two-clusters'].map((name) => [
+      ['crowd', 'finetune', 'hierarchy', 'own-model', 'race', 'solo', 'trio', 'two-clusters'].map((name) => [
         `${name}.yaml`,
         'int4',
       ]),
