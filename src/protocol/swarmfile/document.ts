@@ -14,7 +14,7 @@ export class SwarmDocument {
   readonly #document: Document
   readonly #lines = new LineCounter()
   /** Paths that `--set` changed, and messages about assignments that failed. */
-  readonly #setPaths: readonly Path[]
+  readonly setPaths: readonly Path[]
   readonly #setOrigins: readonly string[]
   readonly #setProblems: readonly string[]
 
@@ -28,7 +28,7 @@ export class SwarmDocument {
     this.written = this.#plainValue()
     const { value, paths, origins, problems } = applyOverrides(this.written, assignments)
     this.value = value as Record<string, unknown>
-    this.#setPaths = paths
+    this.setPaths = paths
     this.#setOrigins = origins
     this.#setProblems = problems
   }
@@ -85,7 +85,7 @@ export class SwarmDocument {
   /** `--set` or the row that the value at a path came from; undefined if it is as the file has it. */
   #originOf(path: Path): string | undefined {
     return this.#setOrigins[
-      this.#setPaths.findLastIndex((set) => set.every((key, at) => key === String(path[at])))
+      this.setPaths.findLastIndex((set) => set.every((key, at) => key === String(path[at])))
     ]
   }
 

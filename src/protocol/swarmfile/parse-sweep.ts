@@ -25,7 +25,7 @@ import {
  * Parses `text` as `parseSwarmFile` does, including its `sweep`. A file without one is a
  * sweep of a single run.
  *
- * @param quick whether to apply the file's `sweep.quick`
+ * @param quick whether to apply the file's `sweep.quick`, except to keys that the assignments change
  * @param extraChecks further checks of every configuration; by default those for virtual time
  * @throws UserError of kind `config` that lists every problem of every configuration with its line
  */
@@ -39,8 +39,10 @@ export function parseSweep(
   const document = new SwarmDocument(text, source, assignments)
   const whole = readSweep(document.value, document.written, extraChecks)
   document.refuseIfAny(whole.problems)
+  const isSet = (key: string) => quick && document.setPaths.some((path) => overlap(key, dotted(path)))
+  const quickChanges = Object.entries(whole.config.quick).filter(([key]) => !isSet(key))
   // Checked even without --quick, so that a mistake in it is found now and not when somebody first uses it.
-  const quickRead = readQuick(document, whole.config.quick, extraChecks)
+  const quickRead = readQuick(document, Object.fromEntries(quickChanges), extraChecks)
   document.refuseIfAny(quickRead.problems)
   const { file, config } = quick ? quickRead : whole
   const settings = settingsOf(config)

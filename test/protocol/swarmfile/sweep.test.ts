@@ -84,6 +84,14 @@ describe('A sweep', () => {
     assert.equal(configure({}).swarm.run.stop.versions, 3)
   })
 
+  it('lets --set win over its quick changes, and keeps the others', () => {
+    for (const assignment of ['run.stop.versions=7', 'run.stop={ versions: 7 }']) {
+      const { settings, configure } = parsed(sweep, [assignment], true)
+      assert.deepEqual([configure({}).swarm.run.stop.versions, settings.length], [7, 3], assignment)
+    }
+    assert.equal(parsed(sweep, ['sweep.vary.H.short={ run.localSteps: 5 }'], true).settings.length, 6)
+  })
+
   it('can lose an axis, a value or all of itself through --set', () => {
     assert.equal(parsed(sweep, ['sweep.vary.H=null', 'sweep.tune.at=null']).settings.length, 3)
     assert.equal(parsed(sweep, ['sweep.vary.method.matched=null']).settings.length, 4)
