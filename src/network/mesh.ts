@@ -184,6 +184,10 @@ class Libp2pMesh implements Mesh {
     this.network.reachability?.seek(run)
   }
 
+  isPunching(): boolean {
+    return this.network.reachability?.isPunching() ?? false
+  }
+
   async askForPeers(peer: PeerId): Promise<readonly PeerId[]> {
     const introduced = await this.network.peerExchange.request(this.#connectionTo(peer))
     this.network.peerManager.reconnectQueue.introduced(introduced)

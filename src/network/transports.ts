@@ -7,8 +7,8 @@ export const transports = [tcp()]
 /** Timeout for dialing one address. Between busy machines a handshake takes seconds. */
 export const dialTimeoutMs = 10_000
 
-/** Against a router that randomizes its ports, HyperDHT guesses for up to 35 s. */
-export const dialByKeyTimeoutMs = 45_000
+/** Against a router that randomizes its ports, HyperDHT waits up to 20 s for its turn, and guesses for up to 35 s. */
+export const dialByKeyTimeoutMs = 20_000 + 35_000 + dialTimeoutMs
 
 /**
  * Whether an address of another peer is worth dialing. Over WebRTC it takes seconds to notice that nobody

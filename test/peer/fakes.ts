@@ -15,7 +15,13 @@ export const bob = peerId('bob')
 
 /** A mesh with only the methods that a test needs; calling any other is a mistake in the test. */
 export const fakeMesh = (methods: Partial<Mesh>): Mesh =>
-  ({ arriving: () => false, attempts: () => [], fetchLarge: methods.fetch, ...methods }) as Mesh
+  ({
+    arriving: () => false,
+    attempts: () => [],
+    isPunching: () => false,
+    fetchLarge: methods.fetch,
+    ...methods,
+  }) as Mesh
 
 /** Records events, and lets a test wait for the next one of a type. */
 export class Events {

@@ -5,9 +5,11 @@
 
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
+import { setTimeout as pause } from 'node:timers/promises'
 import DHT, { type KeyPair, type Server, type Stream } from 'hyperdht'
 import type { PeerId, RunId } from '../../base/ids.js'
 import { messageOf } from '../errors.js'
+import { dialByKeyTimeoutMs } from '../transports.js'
 import { keyAddress } from './address.js'
 import { type Cause, causes } from './causes.js'
 import { whySilent } from './silent-dht.js'
@@ -20,6 +22,10 @@ const CALLS = { most: 64, perMs: 10_000 }
  */
 const ANNOUNCE_MS = { key: 30_000, run: 120_000 }
 const CHECK_MS = 3_000
+/** The library's number for a router that randomizes its ports. */
+const RANDOMIZING = 3
+/** The mean pause before a refused hole punch is tried again. It varies, or two callers would keep refusing each other. */
+const RETRY_MS = 2_000
 
 const derived = (purpose: string, secret: string | Uint8Array): Buffer =>
   createHash('sha256').update(`skein hyperdht ${purpose} `).update(secret).digest()
@@ -40,6 +46,7 @@ export class DhtNode {
   #server: Server | null = null
   #topic: Buffer | null = null
   readonly #dueMs = { key: 0, run: 0 }
+  #punchingUntilMs = 0
   #timer: NodeJS.Timeout | undefined
 
   constructor(privateKey: Uint8Array, bootstrap: readonly string[]) {
@@ -81,20 +88,36 @@ export class DhtNode {
     signal.throwIfAborted()
     if (this.#dht.nodes.length === 0 && !(await this.#findsNodes()))
       throw new Error((await whySilent(this.#dht.bootstrapNodes)).what)
-    let canPunch = false
-    const holepunch = () => {
-      canPunch = true
-      return true
+    for (;;) {
+      let canPunch = false
+      let guessesPorts = false
+      const holepunch = (remoteRouter: number, ownRouter: number) => {
+        canPunch = true
+        guessesPorts = remoteRouter === RANDOMIZING || ownRouter === RANDOMIZING
+        if (guessesPorts) this.#punchingUntilMs = performance.now() + dialByKeyTimeoutMs
+        return true
+      }
+      const stream = this.#dht.connect(Buffer.from(key, 'base64url'), {
+        keyPair: callerKeys(known),
+        holepunch,
+      })
+      stream.on('error', () => {})
+      try {
+        await once(stream, 'open', { signal })
+        return stream
+      } catch (error) {
+        stream.destroy()
+        if (signal.aborted) throw new Error('hole punching did not succeed in time')
+        if (!guessesPorts) throw new Error(await this.#explain(error as NodeJS.ErrnoException, canPunch))
+      }
+      // To spare the router, a machine guesses ports for one connection at a time, and then refuses to for 20 s.
+      await pause((0.5 + Math.random()) * RETRY_MS, undefined, { ref: false })
     }
-    const stream = this.#dht.connect(Buffer.from(key, 'base64url'), { keyPair: callerKeys(known), holepunch })
-    stream.on('error', () => {})
-    try {
-      await once(stream, 'open', { signal })
-      return stream
-    } catch (error) {
-      stream.destroy()
-      throw new Error(await this.#explain(error as NodeJS.ErrnoException, canPunch))
-    }
+  }
+
+  /** Whether a machine has answered lately that can be reached only by guessing ports, which takes long. */
+  isPunching(): boolean {
+    return performance.now() < this.#punchingUntilMs
   }
 
   close(): Promise<void> {

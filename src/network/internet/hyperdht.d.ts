@@ -57,7 +57,11 @@ declare module 'hyperdht' {
     /** @param options.holepunch is asked once both routers have been found to allow hole punching */
     connect(
       key: Buffer,
-      options: { keyPair: KeyPair; localConnection?: boolean; holepunch?(): boolean },
+      options: {
+        keyPair: KeyPair
+        localConnection?: boolean
+        holepunch?(remoteRouter: number, ownRouter: number): boolean
+      },
     ): Stream
     announce(topic: Buffer, keyPair: KeyPair): Query<unknown>
     lookup(topic: Buffer): Query<{ readonly peers: readonly { readonly publicKey: Buffer }[] }>

@@ -129,6 +129,10 @@ export class InternetTransport implements Transport {
     }, SEEK_MS)
   }
 
+  isPunching(): boolean {
+    return this.#node.isPunching()
+  }
+
   enter(run: RunId): void {
     this.#isMember = true
     clearTimeout(this.#seeking)

@@ -136,6 +136,10 @@ export class Reachability {
     reach.internet?.seek(run, () => (members?.connections().length ?? 0) > 0)
   }
 
+  isPunching(): boolean {
+    return this.options.reach.internet?.isPunching() ?? false
+  }
+
   enter(run: RunId): void {
     this.#runDiscovery?.enter(run)
     this.options.reach.internet?.enter(run)

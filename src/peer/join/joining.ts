@@ -20,6 +20,8 @@ import { noWayOutProblem } from './no-way-out.js'
 
 /** How long a peer with given addresses waits for an answer; with discovery alone there is no limit. */
 const patienceMs = 60_000
+/** A router that randomizes its ports lets in one caller every half minute, so friends who join together have to queue. */
+const punchingMs = 5 * patienceMs
 /** How long `skein join` looks for other members if the peer of its ticket is gone. */
 const endedMs = 20_000
 /** How long an address on another private network may stay silent before it counts as unreachable. */
@@ -78,15 +80,15 @@ export class RunSearch {
   /**
    * Dials the given addresses and waits for an answer.
    *
-   * @throws UserError if refused, or after a minute without an answer
+   * @throws UserError if refused, or after a minute without an answer unless hole punching is under way
    */
   async run(mesh: Mesh, stop: AbortSignal): Promise<DiscoveredRun> {
     for (const address of this.options.bootstrap) void this.#call(mesh, address, stop)
-    const notices = setInterval(() => this.#notice(), noticeMs)
-    this.#patience = setTimeout(() => this.#giveUp(mesh), patienceMs)
+    const notices = setInterval(() => this.#notice(mesh), noticeMs)
+    this.#waitUntil(mesh, patienceMs)
     const ended = setTimeout(() => {
       this.#isLate = true
-      this.#giveUpIfEnded()
+      this.#giveUpIfEnded(mesh)
     }, endedMs)
     const away = setTimeout(() => this.#explainHome(true), awayMs)
     const stopped = () => this.#reject(new DOMException('stopped', 'AbortError'))
@@ -124,7 +126,7 @@ export class RunSearch {
         this.#failures.set(address, (error as Error).message)
         if (error instanceof UserError && error.kind === 'usage') return this.#reject(error)
         this.#explainHome(false)
-        if (this.#isLate && isByKey(address)) this.#giveUpIfEnded()
+        if (this.#isLate && isByKey(address)) this.#giveUpIfEnded(mesh)
         await Promise.race([
           new Promise((resolve) => setTimeout(resolve, pauseMs)),
           this.#found.catch(() => {}),
@@ -230,13 +232,17 @@ export class RunSearch {
     return (bootstrap.some(isByKey) ? causeOfFailures : noWayOutProblem)(bootstrap, this.#failures)
   }
 
-  #notice(): void {
+  #notice(mesh: Mesh): void {
     if (this.#awaitsLeader) {
       this.#awaitsLeader = false
       return this.reporter.warn(
         'Found the run, and waiting for a leader to confirm the ticket. The run is still starting, or too few of its voters are online.',
       )
     }
+    if (this.#asked.size === 0 && mesh.isPunching())
+      return this.reporter.warn(
+        'Found a machine of the run, and still connecting. One of the two routers randomizes its ports, so this can take a few minutes.',
+      )
     const isExplained = (this.#endedRun() ?? this.#noWayOut()) !== null
     this.reporter.warn(`Still looking for the run${isExplained ? '' : this.#tried()}.`)
   }
@@ -249,12 +255,20 @@ export class RunSearch {
     return (bootstrap.some(isByKey) ? causeOfFailures : endedRunProblem)(bootstrap, this.#failures)
   }
 
-  #giveUpIfEnded(): void {
-    const ended = this.#endedRun()
-    if (ended !== null) this.#reject(new UserError('network', ended.what, ended.remedy))
+  /** @param totalMs how long the search will have lasted when this wait is over */
+  #waitUntil(mesh: Mesh, totalMs: number): void {
+    this.#patience = setTimeout(() => {
+      if (mesh.isPunching() && totalMs < punchingMs) this.#waitUntil(mesh, totalMs + patienceMs)
+      else this.#giveUp(mesh, totalMs)
+    }, patienceMs)
   }
 
-  #giveUp(mesh: Mesh): void {
+  #giveUpIfEnded(mesh: Mesh): void {
+    const ended = this.#endedRun()
+    if (ended !== null && !mesh.isPunching()) this.#reject(new UserError('network', ended.what, ended.remedy))
+  }
+
+  #giveUp(mesh: Mesh, afterMs: number): void {
     if (this.options.bootstrap.length === 0) return
     const cause = this.#endedRun() ?? this.#noWayOut()
     if (cause !== null) return this.#reject(new UserError('network', cause.what, cause.remedy))
@@ -262,7 +276,7 @@ export class RunSearch {
     this.#reject(
       new UserError(
         'network',
-        `no peer of the run answered within ${patienceMs / 1000} s${this.#tried()}${calls.join('')}`,
+        `no peer of the run answered within ${afterMs / 1000} s${this.#tried()}${calls.join('')}`,
         this.#homeNetworkProblem()?.remedy ??
           'check that a peer of the run is up and that its address has not changed; `skein peer` prints it at startup',
       ),

@@ -262,6 +262,8 @@ export interface Mesh {
    * Looks for members of a run before joining it. Does nothing if peers on other networks cannot be found.
    */
   seek(run: RunId): void
+  /** Whether a machine has answered by its key, but a router that randomizes its ports delays the connection. */
+  isPunching(): boolean
   /** Asks a connected peer of the run for the addresses of other members, starts to dial them, and returns them. */
   askForPeers(peer: PeerId): Promise<readonly PeerId[]>
   /** Sets the source of the addresses that members can request. */

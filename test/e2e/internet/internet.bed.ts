@@ -60,6 +60,12 @@ describe('With --internet,', () => {
     for (const name of names) await flock().next('applied', ({ worker }) => worker === name, since)
   }
 
+  /** Fails with the command's own words if it gives up. */
+  async function joinAndTrain(host: Host, ...args: string[]): Promise<void> {
+    const end = await Promise.race([joinAs(host, ...args).ended, train(host.name)])
+    assert.equal(end?.stderr, undefined)
+  }
+
   async function outputOf(host: Host, ...args: string[]): Promise<{ code: number | null; text: string }> {
     const lines: string[] = []
     const { code, stderr } = await flock().run(host, args[0], args, (line) => lines.push(line)).ended
@@ -106,8 +112,7 @@ describe('With --internet,', () => {
     await train('branta', 'cygnus')
     // The ticket names only the founder, and still leads to the others.
     const late = internet.home('late')
-    joinAs(late, ticket, '--psk', key, '--role', 'worker')
-    await train('late')
+    await joinAndTrain(late, ticket, '--psk', key, '--role', 'worker')
     bed().powerOff(late)
 
     // Only the founder can set an end. It returns to do so, and is lost again.
@@ -164,10 +169,13 @@ describe('With --internet,', () => {
     ])
 
     const third = internet.home('third')
-    joinAs(third, ticket)
-    await train('third')
-    joinAs(randomizing, ticket)
-    await train('random')
+    await joinAndTrain(third, ticket)
+    // Both machines have just guessed ports, so these two have to wait for their turns.
+    const [status] = await Promise.all([
+      outputOf(internet.home('curious'), 'status', ticket),
+      joinAndTrain(randomizing, ticket),
+    ])
+    assert.equal(status.code, 0, status.text)
     assert.deepEqual(await pathsOf(randomizing), new Set(['punched', 'relayed']))
 
     for (const home of [founder, third, randomizing]) bed().powerOff(home)
@@ -178,8 +186,7 @@ describe('With --internet,', () => {
     const founder = internet.home('founder')
     const ticket = await found(founder, ...tiny(), ...withDht)
     const neighbour = internet.neighbour('neighbour', founder)
-    joinAs(neighbour, ticket)
-    await train('neighbour')
+    await joinAndTrain(neighbour, ticket)
     assert.deepEqual(await pathsOf(neighbour), new Set(['lan']))
 
     const [, key] = /^\/hyperdht\/([^@]+)/.exec(readTicket(ticket).addresses.find(isByKey)!)!

@@ -4,6 +4,7 @@ import { mock } from 'node:test'
 import { type PeerId, runId } from '../../../src/base/ids.js'
 import { sha256 } from '../../../src/base/node/sha256.js'
 import { UserError } from '../../../src/base/user-error.js'
+import { causes } from '../../../src/network/internet/causes.js'
 import { RunSearch } from '../../../src/peer/join/joining.js'
 import type { PeerOptions } from '../../../src/peer/options/peer-options.js'
 import { Reporter } from '../../../src/peer/reporter.js'
@@ -219,6 +220,55 @@ describe('The search for a run', () => {
     await assert.rejects(found, {
       message: 'this machine has no route to 203.0.113.5',
       remedy: /HTTPS_PROXY .*tls\/ws/,
+    })
+  })
+
+  describe('with a ticket whose machine cannot be reached by its key', () => {
+    const ticket = { bootstrap: [`/hyperdht/${'A'.repeat(43)}/p2p/${alice}`], run: runIdOf(genesis, sha256) }
+    const dial = () => Promise.reject(new Error(causes.twoRandomizing.what))
+    const cause = { message: causes.twoRandomizing.what }
+
+    async function pass(seconds: number): Promise<void> {
+      for (let second = 0; second < seconds; second++) {
+        await settled()
+        mock.timers.tick(1_000)
+      }
+    }
+
+    function start(isPunching: () => boolean) {
+      const { mesh } = meshOf({ [bob]: () => welcome }, { dial, isPunching })
+      const search = searchWith(ticket)
+      const found = search.run(mesh, running)
+      found.catch(() => {})
+      return { found, connect: () => search.greet(mesh, bob) }
+    }
+
+    it('ends with the cause after 20 s if no other member answers', async () => {
+      const { found } = start(() => false)
+      await pass(20)
+      await assert.rejects(found, cause)
+    })
+
+    it('waits for a hole to be punched to another member', async () => {
+      const { found, connect } = start(() => true)
+      await pass(299)
+      connect()
+      assert.deepEqual((await found).genesis, genesis)
+    })
+
+    it('ends soon after that member has stopped answering', async () => {
+      let answers = true
+      const { found } = start(() => answers)
+      await pass(70)
+      answers = false
+      await pass(5)
+      await assert.rejects(found, cause)
+    })
+
+    it('ends after five minutes if no hole is ever punched', async () => {
+      const { found } = start(() => true)
+      await pass(300)
+      await assert.rejects(found, cause)
     })
   })
 
