@@ -3,7 +3,7 @@ passed=0
 failed=0
 declare -A started
 rm -f .ci/*.log
-touch .ci/skipped.log .ci/failures.log .ci/suites.log .ci/parts.log .ci/times.log
+touch .ci/skipped.log .ci/failures.log .ci/suites.log .ci/times.log
 export SKEIN_TIMES=$PWD/.ci/times.log
 
 fail() { # fail NAME [DETAILS]: the summary repeats both

@@ -32,13 +32,10 @@ needs_of_share() {
   printf '%s\n' "${parts[@]}" | while read -r _ _ suite _; do needs_of "$suite"; done | tr ' ' '\n' | awk '!seen[$0]++'
 }
 
-run_parts() { # run_parts [SUITE...]: the share's parts in these suites, or all that are left and can end by $last_minute
+run_parts() { # the share's parts, except those that cannot end by $last_minute
   local part name minutes suite tests files selection
   for part in "${parts[@]}"; do
     read -r name minutes suite tests files _ <<<"$part"
-    [[ $# -eq 0 || " $* " == *" $suite "* ]] || continue
-    grep -qxF "$part" .ci/parts.log && continue
-    echo "$part" >>.ci/parts.log
     if [[ -v last_minute ]] && ((SECONDS / 60 + minutes > last_minute)); then
       echo "the share $name, which would end after minute $last_minute" >>.ci/skipped.log
       continue
