@@ -51,7 +51,7 @@ describe('The peak memory of a peer', () => {
     assert.ok(isLarge((await measured('solo')).parameters))
   })
 
-  it('is within 15 % of its plan with adapters, and keeps below a limit', async () => {
+  it('is within 15 % of its plan with adapters, and keeps below a limit (extended)', async () => {
     const adapters = ['finetune', '--set', 'run.adapter.rank=64']
     const { plan, parameters } = await measured(...adapters)
     assert.ok(isLarge(parameters))

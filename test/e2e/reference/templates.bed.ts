@@ -150,6 +150,9 @@ interface OllamaAnswer {
   readonly _debug_info: { readonly rendered_template: string }
 }
 
+/** The latest family of each publisher. */
+const inEveryRun = /^(llama-3|qwen3.5-thinking|gemma|lfm2.5|mistral|smollm3|granite-4|phi-4)/
+
 describe('The published chat template', function () {
   this.timeout(1_800_000)
   const place = new Workplace()
@@ -191,7 +194,7 @@ describe('The published chat template', function () {
     })
 
   for (const [name, { capabilities = '', writesCalls, eos, differs }] of Object.entries(publishedFamilies))
-    describe(`of ${name}`, () => {
+    describe(`of ${name}${inEveryRun.test(name) ? '' : ' (extended)'}`, () => {
       const prepare = async () => {
         const folder = await savePublished(name, place.folder)
         const { tokenizer, template: published } = await describeModel(folder)

@@ -19,7 +19,7 @@ const mostSeeds = 2_000
 
 const compiled = fileURLToPath(new URL('../../../src', import.meta.url))
 
-describe('Storms', () => {
+describe('Storms (extended)', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-mutants-'))
   after(async () => {
     await stop()
