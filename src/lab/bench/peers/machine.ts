@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import type { Command } from '../engine/contestant.js'
+import { treeOf } from '../process-tree.js'
 
 /** A line of JSON from the process. */
 export type Message = Readonly<Record<string, unknown>>
@@ -49,8 +50,9 @@ export class Machine {
   /** Kills all processes at once, as if the machine had lost power. */
   kill(): void {
     const { pid } = this.#child
-    // The group exists as long as any process is in it.
-    if (pid !== undefined) killProcess(-pid)
+    const isRunning = this.#child.exitCode === null && this.#child.signalCode === null
+    // The group exists as long as any process is in it. A worker of torchrun leaves it long before it reports its id.
+    if (pid !== undefined) for (const target of [-pid, ...(isRunning ? treeOf(pid) : [])]) killProcess(target)
     if (this.#worker !== null) killProcess(this.#worker)
     this.#worker = null
   }
