@@ -2,6 +2,7 @@
 import { contestantNames, lines } from '../../lab/bench/peers/names.js'
 import {
   type Figure,
+  fellShort,
   linesOf,
   type PeersResult,
   type PeersRow,
@@ -37,7 +38,8 @@ export const turnText = ({
 
 /** What a turn gave, in one line. */
 export function rowText(row: PeersRow): string {
-  if (row.failure !== null) return `${turnText(row)} was not measured: ${clean(row.failure)}`
+  if (row.failure !== null)
+    return `${turnText(row)} ${fellShort(row) ? 'did not reach the loss' : 'was not measured'}: ${clean(row.failure)}`
   const sent = row.bytes === null ? '' : `, ${bytes(row.bytes)}`
   const load = isDisturbed(row) ? `, while other programs used ${row.load?.toFixed(2)} cores` : ''
   return `${turnText(row)}: ${seconds(row.seconds ?? Number.POSITIVE_INFINITY)}${sent}${load}`
@@ -62,7 +64,6 @@ export function peersTable(result: PeersResult, width: number): string[] {
     roundsOf(rows, 'alone', 'unlimited'),
   ].filter((rounds) => rounds.length > 0)
   const rounds = new Set(rows.map(({ round }) => round)).size
-  const isShort = rows.some(({ failure }) => failure?.includes('its loss was'))
   return [
     ...resultTable({ machine, rows: measured }, columns, width),
     '',
@@ -75,6 +76,6 @@ export function peersTable(result: PeersResult, width: number): string[] {
     ...Object.entries(settings).map(([name, description]) => `${name}: ${description}`),
     ...Object.entries(leftOut).map(([name, reason]) => `${name} is left out: ${clean(reason)}`),
     ...rows.filter((row) => row.failure !== null || isDisturbed(row)).map(rowText),
-    ...(isShort ? ['if a run ends above the loss, raise --loss or --stretch'] : []),
+    ...(rows.some(fellShort) ? ['if a run ends above the loss, raise --loss or --stretch'] : []),
   ]
 }

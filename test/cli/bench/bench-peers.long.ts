@@ -74,6 +74,17 @@ describe('skein bench peers', () => {
     assert.match(text, /^round 1, no limit: diloco was not measured: exited: no port$/m)
   })
 
+  it('counts a round that ended above the loss as the slowest', () => {
+    const short = { failure: 'exited; its loss was 1.013', seconds: null, bytes: null }
+    const rows = [row('skein', 1, { seconds: 50 }), row('skein', 2, { seconds: 70 }), row('skein', 3, short)]
+    const text = peersTable(report(rows), 120).join('\n')
+    assert.match(text, /^no limit +skein +70 s \(50 to never\)/m)
+    assert.match(
+      text,
+      /skein did not reach the loss: exited; its loss was 1\.013\n.*raise --loss or --stretch$/,
+    )
+  })
+
   it('adds later rounds to earlier ones', () => {
     const later = report([row('skein', 1), row('hivemind', 1), row('skein', 1, { line: 'slow' })])
     const { rows } = peersResultSchema.parse(mergeResults(report([row('skein', 1), row('skein', 2)]), later))

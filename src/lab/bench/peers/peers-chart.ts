@@ -60,7 +60,8 @@ const colors = { skein: '#d62728', ddp: '#4c78a8', hivemind: '#54a24b', diloco: 
 
 function curveOf(rounds: readonly PeersRow[], target: number): PeersRow['curve'] {
   const time = ({ seconds }: PeersRow) => seconds ?? Number.MAX_VALUE
-  const middle = rounds.toSorted((a, b) => time(a) - time(b))[rounds.length >> 1]
+  const sorted = rounds.toSorted((a, b) => time(a) - time(b) || b.curve.length - a.curve.length)
+  const middle = sorted[rounds.length >> 1]
   if (middle === undefined) return []
   const { curve, seconds } = middle
   return seconds === null ? curve : [...curve.slice(0, -1), [seconds, target]]

@@ -58,11 +58,19 @@ export interface Spread {
   readonly max: number
 }
 
-/** The rounds that were measured. A machine alone has no line, so it counts for every one. */
+/** Whether a contestant trained, but ended above the target loss. */
+export const fellShort = ({ failure }: PeersRow): boolean => failure?.includes('its loss was') ?? false
+
+/**
+ * The rounds that count. Those that fell short do, or the median would be of the lucky ones. A machine alone has no line,
+ * so it counts for every one.
+ */
 export const roundsOf = (rows: readonly PeersRow[], contestant: string, line: LineName): PeersRow[] =>
   rows.filter(
     (row) =>
-      row.contestant === contestant && (row.line === line || contestant === 'alone') && row.failure === null,
+      row.contestant === contestant &&
+      (row.line === line || contestant === 'alone') &&
+      (row.failure === null || fellShort(row)),
   )
 
 /** The lines that have rows, from the fastest. */
