@@ -119,7 +119,8 @@ describe("A run of users' own loops", () => {
     assert.deepEqual([friend.code, (await founder.ended).code], [0, 0])
     assert.match(friend.stdout, /finished: this peer's loop has ended[\s\S]*checkpoint +friend/)
     assert.doesNotMatch(friend.stdout, /\| saved/)
-    assert.doesNotMatch((await founder.ended).stdout, /keeps its own parameters/)
+    for (const { stdout } of [friend, await founder.ended])
+      assert.doesNotMatch(stdout, /keeps its own parameters/)
     assert.match((await founder.ended).stdout, /"type":"left".*its loop has ended/)
     assert.deepEqual(
       [resultIn('friend.json').progress.length, resultIn('four.json').progress.length],

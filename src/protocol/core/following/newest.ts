@@ -5,7 +5,7 @@
 
 import type { PeerId, Version } from '../../../base/ids.js'
 import type { Model } from '../events.js'
-import type { MergeEntry } from '../ledger/entries.js'
+import { type MergeEntry, verdictsOf } from '../ledger/entries.js'
 import { presentMembers } from '../ledger/ledger.js'
 import type { ModelReady, VersionReady } from '../messages.js'
 import type { ModelDownload, PeerSetup, PeerState, Replica } from '../state.js'
@@ -139,10 +139,16 @@ export function onModelFetched(ctx: StepContext, version: Version, problem: stri
     )
 }
 
-/** Whether a peer that has ended was still catching up. */
-export function lacksNewestModel({ replica, newest, installing, finishing }: PeerState): boolean {
+/**
+ * Whether a peer that has ended was still catching up. A run in progress is always about to have a newer version, so a
+ * replica that leaves it needs only one that has its own work.
+ */
+export function lacksNewestModel({ replica, newest, installing, finishing, setup }: PeerState): boolean {
   if (newest?.isLast && newest.phase === 'held') return false
   if (replica === null) return finishing !== null || installing
-  const { version, finished } = replica.ledger
-  return installing || replica.applied < version || (finishing !== null && finished === null)
+  if (installing) return true
+  if (finishing !== null) return replica.applied < replica.ledger.version || replica.ledger.finished === null
+  return replica.queue.some(
+    ({ entry }) => entry.kind === 'merge' || verdictsOf(entry).some(({ worker }) => worker === setup.self.id),
+  )
 }
