@@ -1,12 +1,10 @@
-// Gives mocha the suite in SKEIN_SUITE, or those of its files that match the pattern in SKEIN_FILES.
-const { suiteNamed } = require('./test/support/suites.cjs')
+// What `npm test` gives to mocha. test/jobs.cjs has all other tests.
+const { mochaOptions } = require('./test/support/modes.cjs')
+const { quick } = require('./test/support/suites.cjs')
 
-const { files, options } = suiteNamed(process.env.SKEIN_SUITE ?? 'quick', process.env.SKEIN_FILES)
+const isWanted = require('picomatch')(process.env.SKEIN_FILES || '**')
 
-module.exports = {
-  spec: files.map((path) => `dist/test/${path.replace(/ts$/, 'js')}`),
-  parallel: 'jobs' in options,
-  forbidOnly: true,
-  slow: 2000,
-  ...options,
-}
+module.exports = mochaOptions(
+  quick.mode,
+  quick.files.filter((file) => isWanted(file)),
+)

@@ -19,6 +19,6 @@ function printSums(heading, nameOf, count) {
 }
 
 printSums('costliest tests', ({ file, title }) => `${file}: ${title}`, Number(rows))
-printSums('costliest files', ({ file, suite }) => `${file} (${suite})`, Number(rows))
-printSums('suites', ({ suite }) => suite)
-printSums('total', () => 'all suites')
+printSums('costliest files', ({ file }) => file, Number(rows))
+printSums('modes', ({ mode }) => mode)
+printSums('total', () => 'all tests')

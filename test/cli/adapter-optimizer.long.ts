@@ -59,7 +59,7 @@ describe('A fine-tune on facts, of a model with large weights', () => {
     assert.ok((await trainWithMuon('--resume', '--set', 'run.stop.epochs=4')) < first)
   })
 
-  it('uses Muon at private sites if it is asked for (extended)', async () => {
+  it('uses Muon at private sites if it is asked for', async () => {
     const sites = swarm
       .replace('adapter: {},', 'adapter: {}, inner: { method: muon },')
       .replaceAll('cluster: home', 'cluster: home, corpus: chats.jsonl')
@@ -85,7 +85,7 @@ describe('A fine-tune on facts, of a model with large weights', () => {
     }
   })
 
-  it("is compared with TRL at AdamW's epochs and learning rate (extended)", async () => {
+  it("is compared with TRL at AdamW's epochs and learning rate", async () => {
     const standIn = `if (process.argv[3]) require('node:fs').writeFileSync('job.json', process.argv[3])`
     writeFileSync(join(place.folder, 'trl.cjs'), standIn)
     const { code, stdout, stderr } = await place.run('bench', 'finetune', ...job, '--python', 'node trl.cjs')

@@ -151,7 +151,7 @@ describe('A fine-tune with adapters', () => {
     )
   })
 
-  it('can be simulated, planned and started as one peer, from the same model (extended)', async () => {
+  it('can be simulated, planned and started as one peer, from the same model', async () => {
     const job = ['--corpus', 'chats.jsonl', '--set', 'run.stop.epochs=1', '--json']
     const [{ parameters }] = recordsOf(trained, 'run-started')
     const peer = await skein(
@@ -226,7 +226,7 @@ describe('A fine-tune with adapters', () => {
     )
   })
 
-  it('is where further runs start, with adapters or with all weights (extended)', async () => {
+  it('is where further runs start, with adapters or with all weights', async () => {
     await skein('export', 'run', '--adapter', '--out', 'handed-on')
     const last = recordsOf(trained, 'validated').at(-1)!.loss
     for (const [file, from] of [

@@ -1,75 +1,128 @@
-// `skein lab --real` and `--row`: a swarm of real processes, with the same measurements as in virtual time.
+// `skein lab` with the toy model.
 
 import assert from 'node:assert/strict'
-import { readdirSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { warmStartIn } from '../../src/cli/options/from-option.js'
+import { LabProgress } from '../../src/cli/output/lab-progress.js'
+import { measuresOf } from '../../src/lab/experiments/measures.js'
+import { Plan } from '../../src/lab/experiments/plan.js'
 import type { Row } from '../../src/lab/experiments/row.js'
-import { readRecords } from '../../src/lab/faults/event-file.js'
-import type { EventRecord } from '../../src/protocol/core/reports.js'
-import { recordsOf } from '../../src/protocol/records.js'
-import { builtInFormulas } from '../protocol/paper/user-formulas.js'
-import { realMain, run, Workplace } from './processes.js'
+import { parseSweep } from '../../src/protocol/swarmfile/parse-sweep.js'
+import { madeRun } from '../lab/experiments/records.js'
+import { small } from '../protocol/swarmfile/swarm-files.js'
+import { answer } from './answers.js'
+import { script, Workplace } from './processes.js'
 
-describe('A row of a sweep, with an outer optimizer in formulas', () => {
-  const place = new Workplace()
-  after(() => place.remove())
+const toy = script('./fixtures/skein-with-toy.js')
 
-  it('runs and resumes on real replicas that agree, and learns what the built-in one does in the lab', async () => {
-    const own = { 'run.outer.method': 'formulas', 'run.outer.formulas': builtInFormulas['delayed-nesterov'] }
-    const file = `name: exp
-run: { model: { kind: quadratic }, localSteps: 5, startPeers: 2, outer: { bufferSize: 2, activation: 0.1 }, stop: { versions: 15 } }
+const experiment = `name: toy
+run: { startPeers: 2, localSteps: 8, data: { shards: 2 }, inner: { learningRate: 0.05 }, stop: { steps: 200 } }
 clusters: [{ name: a }]
-devices: { count: 2, secondsPerStep: [0.01, 0.02] }
-sweep: { seeds: [3], vary: { method: { usual: {}, own: ${JSON.stringify(own)} } } }
+devices: { count: 2, secondsPerStep: [1, 3] }
+sweep:
+  seeds: [1]
+  baseline: { method: sync }
+  vary:
+    method:
+      sync: { run.grace: all, run.dylu: false }
+      async: {}
+      slow: { run.outer.learningRate: 0.1 }
 `
-    writeFileSync(join(place.folder, 'exp.yaml'), file)
-    const skein = async (...args: string[]) => {
-      const { code, stdout, stderr } = await place.run(...args)
-      assert.equal(code, 0, stderr)
-      return stdout + stderr
-    }
-    assert.match(await skein('up', 'exp.yaml', '--row', 'own'), /emulates steps of 0.01 to 0.02 s/)
-    await skein('up', '--resume', '--out', 'runs/exp-own', '--stop-after', '30')
-    const records = (await readRecords(join(place.folder, 'runs/exp-own/events.jsonl'))) as EventRecord[]
-    const states = recordsOf(records, 'digest').filter(({ stateDigest }) => stateDigest !== null)
-    assert.equal(new Set(states.map(({ peer }) => peer)).size, 2)
-    const byVersion = new Map(states.map(({ version, stateDigest }) => [version, stateDigest]))
-    for (const { version, stateDigest } of states) assert.equal(stateDigest, byVersion.get(version))
-    assert.ok(byVersion.has(30))
 
-    const lab = await place.run('lab', 'exp.yaml', '--json', '--jobs', '1')
-    assert.equal(lab.code, 0, lab.stderr)
-    const { rows } = JSON.parse(lab.stdout) as { rows: Row[] }
-    assert.deepEqual(rows[1].loss, rows[0].loss ?? assert.fail('diverged'))
+describe('skein lab', () => {
+  const place = new Workplace()
+  before(() => writeFileSync(join(place.folder, 'toy.yaml'), experiment))
+  after(() => place.remove())
+  const lab = (...args: readonly string[]) =>
+    answer(['lab', 'toy.yaml', ...args], { folder: place.folder, script: toy })
+
+  it('carries out the runs in a file and prints a table, and reuses the results the second time', async () => {
+    const first = await lab('--jobs', '1')
+    assert.equal(first.code, 0, first.stderr)
     assert.match(
-      await skein('report', 'runs/exp', 'runs/exp-own'),
-      /run.outer.method +delayed-nesterov +formulas +formulas/,
+      first.stderr,
+      /^(tokenizing the dataset \.\.\.\n)?3 runs to do\n1 of 3: method (a?sync), seed 1: \d\.\d+ nats/,
     )
+    assert.match(
+      readFileSync(join(place.folder, 'runs/toy/table.md'), 'utf8'),
+      /^\| method \| loss \| vs\. baseline \|.*\n.*\n\| sync \|.*\n\| async \|.*\n\| slow \|/,
+    )
+    const lines = first.stdout.split('\n\n')[0].split('\n')
+    const unpadded = lines.join('\n').replace(/ +/g, ' ').replace(/-{3,}/g, '---')
+    assert.equal(
+      unpadded,
+      readFileSync(join(place.folder, 'runs/toy/table.md'), 'utf8').split('\n\n')[0].replace(/ +/g, ' '),
+    )
+    assert.deepEqual(
+      lines.map(({ length }) => length),
+      new Array(5).fill(lines[0].length),
+    )
+    // With another learning rate, a run learns something else, whatever its rounds.
+    const kept = readdirSync(join(place.folder, 'runs/toy/trials'), { recursive: true, encoding: 'utf8' })
+    assert.equal(kept.filter((name) => name.endsWith('course')).length, 2)
+    const again = await lab('--json')
+    assert.equal(again.code, 0)
+    assert.doesNotMatch(again.stderr, /runs to do/)
+    const { rows } = JSON.parse(again.stdout) as { rows: Row[] }
+    const [sync, async] = rows
+    assert.deepEqual([sync.method, async.method], ['sync', 'async'])
+    // Peers that wait for the slower one are just as slow.
+    assert.ok((async.seconds?.mean ?? 0) < (sync.seconds?.mean ?? 0))
+    assert.equal(sync.versusBaseline?.mean, 0)
+  })
+
+  it('takes the model from run.warmStart, unless another than the usual one is asked for', () => {
+    assert.deepEqual(warmStartIn('solo', ['run.warmStart=m']), { from: 'm', hasModel: false })
+    assert.ok(warmStartIn('solo', ['run.warmStart=m', 'run.model.width=32']).hasModel)
+  })
+
+  it('rejects an invalid sweep before anything runs', async () => {
+    const out = join(place.folder, 'never')
+    const mistake = 'sweep.vary.method.async={run.localStep: 3}'
+    const { code, stderr } = await answer([
+      'lab',
+      join(place.folder, 'toy.yaml'),
+      '--set',
+      mistake,
+      '--out',
+      out,
+    ])
+    assert.equal(code, 3)
+    assert.match(
+      stderr,
+      /has a problem:\n {2}--set: unknown key run\.localStep; did you mean run\.localSteps\?/,
+    )
+    assert.equal(existsSync(out), false)
+  })
+
+  it('reports a missing text with the line that names it, and so does skein up', async () => {
+    const file = join(place.folder, 'lost.yaml')
+    writeFileSync(file, `${small}run: { data: { corpus: nowhere.txt } }\n`)
+    for (const command of ['lab', 'up']) {
+      const { code, stderr } = await answer([command, file, '--out', join(place.folder, 'lost')])
+      assert.match(stderr, /has a problem:\n {2}line 8: run\.data\.corpus: .*nowhere\.txt does not exist/)
+      assert.equal(code, 3)
+    }
+    assert.equal(existsSync(join(place.folder, 'lost')), false)
+  })
+
+  it('names the option if a missing text was given on the command line', async () => {
+    const { code, stderr } = await answer(['lab', join(place.folder, 'toy.yaml'), '--corpus', 'nowhere.txt'])
+    assert.deepEqual([code, /there is no corpus at nowhere\.txt\n.*--corpus/.test(stderr)], [4, true])
   })
 })
 
-describe('skein lab --real', () => {
-  const place = new Workplace()
-  after(() => place.remove())
-
-  it('runs the same file with processes on this machine', async () => {
-    const file = `name: small
-run: { model: { kind: quadratic }, localSteps: 5, startPeers: 2, replicas: 1, stop: { steps: 40 } }
-clusters: [{ name: a }]
-devices: { count: 2, secondsPerStep: [0.01, 0.02] }
-`
-    writeFileSync(join(place.folder, 'small.yaml'), file)
-    const { code, stdout, stderr } = await run(
-      realMain,
-      ['lab', 'small.yaml', '--real', '--json'],
-      place.folder,
-    )
-    assert.equal(code, 0, stderr)
-    const { rows } = JSON.parse(stdout) as { rows: Row[] }
-    assert.equal(rows.length, 1)
-    const [{ localUpdates, diverged }] = rows
-    assert.ok((localUpdates?.mean ?? 0) >= 40)
-    assert.equal(diverged, 0)
-    assert.deepEqual(readdirSync(join(place.folder, 'runs')), ['small-real'])
+describe('The progress of a lab', () => {
+  it('warns once about results from another version of the program', () => {
+    const written: string[] = []
+    const screen = { write: (text: string) => written.push(text) > 0 }
+    const progress = new LabProgress(screen, '0.2.0 (beef)')
+    const [run] = new Plan(parseSweep(small, 'test.yaml', [], false), 'test').next(new Map()).wanted
+    const measures = measuresOf(madeRun({ losses: [5, 4] }))
+    for (const version of ['0.2.0 (beef)', '0.1.0 (cafe)', null])
+      progress.found(run, { ...measures, version })
+    assert.equal(written.length, 1)
+    assert.match(written[0], /^warning: .* are from skein 0\.1\.0 \(cafe\), and this is 0\.2\.0 \(beef\)/)
   })
 })

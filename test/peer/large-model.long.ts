@@ -49,7 +49,7 @@ describe('A run with a large model', () => {
     assert.equal(next, (last?.version ?? 0) + 1)
   })
 
-  it('reaches a worker as deltas, and ends on its disk with the bits that the leader has (extended)', async () => {
+  it('reaches a worker as deltas, and ends on its disk with the bits that the leader has', async () => {
     const compression = { codec: 'int4', downlink: 'int4' }
     const rounds = { localSteps: 1, grace: 'all', startPeers: 2, stop: { versions: 12 } }
     const swarm = tinySwarm({ model: { ...model, context: 8 }, compression, ...rounds }, ['anser', 'branta'])

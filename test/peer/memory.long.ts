@@ -47,11 +47,11 @@ describe('The peak memory of a peer', () => {
     return { plan, peak, parameters: recordsOf(records, 'run-started')[0].parameters }
   }
 
-  it('is within 15 % of its plan with all weights (extended)', async () => {
+  it('is within 15 % of its plan with all weights', async () => {
     assert.ok(isLarge((await measured('solo')).parameters))
   })
 
-  it('is within 15 % of its plan with adapters, and keeps below a limit (extended)', async () => {
+  it('is within 15 % of its plan with adapters, and keeps below a limit', async () => {
     const adapters = ['finetune', '--set', 'run.adapter.rank=64']
     const { plan, parameters } = await measured(...adapters)
     assert.ok(isLarge(parameters))

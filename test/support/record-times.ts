@@ -4,7 +4,7 @@ import { relative } from 'node:path'
 
 /** A line of that file. It covers the time since the process's last line, so a test pays for the hooks before it. */
 export interface Cost {
-  readonly suite: string
+  readonly mode: string
   readonly file: string
   readonly title: string
   readonly processorSeconds: number
@@ -21,7 +21,7 @@ function processorSeconds(): number {
   return own + (userTicks + systemTicks) / 100
 }
 
-const { SKEIN_TIMES: path, SKEIN_SUITE: suite = 'quick' } = process.env
+const { SKEIN_TIMES: path, SKEIN_TEST_MODE: mode = 'quick' } = process.env
 const compiled = `${process.cwd()}/dist`
 let last = { processor: 0, wall: 0 }
 
@@ -29,7 +29,7 @@ function record(file: string | undefined, title: string): void {
   if (!path || !file) return
   const now = { processor: processorSeconds(), wall: process.uptime() }
   const cost: Cost = {
-    suite,
+    mode,
     file: relative(compiled, file).replace(/js$/, 'ts'),
     title,
     processorSeconds: now.processor - last.processor,

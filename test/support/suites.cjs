@@ -1,111 +1,85 @@
-// The test suites: their files, as patterns inside test/, and their options for mocha. test/README.md describes them.
-const { readFileSync } = require('node:fs')
-const { globSync } = require('tinyglobby')
+// Finds the files of each suite of ../jobs.cjs, and the jobs that a change calls for. It needs no package and no build.
+const { readdirSync, readFileSync } = require('node:fs')
+const { join, posix } = require('node:path')
+const { jobs } = require('../jobs.cjs')
 
-const minutes = 60_000
-const support = (...names) => names.map((name) => `./dist/test/support/${name}.js`)
-const usual = support('v8-flags', 'stacks', 'seeds', 'left-behind')
-const inRealTime = [...usual, ...support('priority')]
-const onBed = [...support('v8-flags', 'priority'), './dist/test/network/bed/bundle.js']
+const root = join(__dirname, '..')
 
-/** A suite that starts other programs, one file at a time. */
-const bed = (files, options) => ({ files, exit: true, timeout: 5 * minutes, ...options })
-const engine = (name) =>
-  bed([`e2e/reference/${name}-*.bed.ts`, 'training/engine/conformance.test.ts'], { fgrep: `engine ${name}` })
+/** All paths in test/. The sources decide, because dist keeps the compiled files of tests that were removed. */
+const paths = readdirSync(root, { recursive: true })
+  .map((path) => path.replaceAll('\\', '/'))
+  .sort()
+const endingIn = (suffix) => paths.filter((path) => path.endsWith(suffix))
 
-const slow = readFileSync(`${__dirname}/slow-files.txt`, 'utf8').match(/^[^#\s]+/gm)
-const slowSimulated = slow.filter((file) => /^(lab\/|protocol\/|cli\/plan\.)/.test(file))
-const briefly = {
-  require: [...inRealTime, ...support('no-extra-certificates')],
-  jobs: 3,
-  timeout: 3 * minutes,
-}
-const inIdleTime = { require: [...usual, ...support('lowest-priority')], jobs: 2, timeout: 60 * minutes }
+/** These files, in the order of the first of the beginnings that each has. */
+const ordered = (beginnings, files) => [
+  ...new Set(beginnings.flatMap((beginning) => files.filter((file) => file.startsWith(beginning)))),
+]
 
-/** Every CI run compares an optimizer's steps for one architecture, and gradients for all. */
-const furtherComparisons = bed(['e2e/reference/{bits,pytorch,peft,published}.bed.ts'], {
-  grep: 'llama\\.cpp|openai-community|a (gpt2|qwen.) twenty steps',
-})
+const listed = Object.entries(jobs).flatMap(([job, { lanes }]) =>
+  lanes.flatMap((suites, lane) => suites.map((suite) => ({ ...suite, job, lane, beginnings: suite.files }))),
+)
 
-const simulated = '{lab,protocol}/**/*.long.ts'
-const traffic = 'network/bed/{cluster,login}-traffic.bed.ts'
-const needingAllCores =
-  'network/bed/{clusters,full-links,hierarchy,hosts,login-nodes,many,tab,teaching}.bed.ts'
-
-// Files start in the order of their patterns, so the slowest come first.
-const suites = {
-  quick: {
-    files: ['{network,peer}/**/*.test.ts', 'protocol/swarm/*.test.ts', '**/*.test.ts'],
-    except: slow,
-    ...briefly,
-  },
-  slow: { files: slow.filter((file) => !slowSimulated.includes(file)), ...briefly },
-  'slow-simulated': { files: slowSimulated, ...inIdleTime },
-  simulated: { files: [simulated], ...inIdleTime },
-  real: {
-    files: [
-      '{cli/finetune,peer/memory,peer/tab/*}.long.ts',
-      'peer/{large-model,private}.long.ts',
-      '**/*.long.ts',
-    ],
-    except: [simulated],
-    require: inRealTime,
-    jobs: 4,
-    timeout: 10 * minutes,
-  },
-  'network-serial': bed([needingAllCores], { require: onBed, timeout: 8 * minutes }),
-  'network-parallel': bed(['network/bed/{apart,cuts,home,training}.bed.ts', 'network/bed/*.bed.ts'], {
-    except: [needingAllCores, traffic],
-    require: onBed,
-    jobs: 4,
-    timeout: 8 * minutes,
-  }),
-  traffic: bed([traffic], { require: onBed, timeout: 20 * minutes }),
-  internet: bed(['e2e/internet/*.bed.ts'], { require: onBed, timeout: 10 * minutes }),
-  torch: engine('torch'),
-  tensorflow: engine('tensorflow'),
-  webgpu: bed(['training/engine/webgpu.bed.ts']),
-  pytorch: bed(['e2e/pytorch/*.bed.ts'], {
-    require: ['./dist/test/e2e/pytorch/environment.js'],
-    timeout: 10 * minutes,
-  }),
-  reference: bed(['e2e/reference/*.bed.ts']),
-  agreement: { ...furtherComparisons, invert: true },
-  'agreement-rest': furtherComparisons,
-  'llama.cpp': bed(['e2e/reference/gguf-adapters.bed.ts']),
-  families: bed(['e2e/reference/{families,scores,vocabularies}.bed.ts']),
-  templates: bed(['e2e/reference/templates.bed.ts']),
-  manual: bed(['e2e/docs/*.bed.ts']),
-  windows: bed(['e2e/windows/*.bed.ts']),
-  arm: bed(['e2e/arm/*.bed.ts']),
-  friends: bed(['e2e/friends/*.bed.ts'], { require: ['./dist/test/network/bed/bundle.js'] }),
-  slurm: bed(['e2e/slurm/*.bed.ts'], { timeout: 20 * minutes }),
-  soak: bed(['e2e/soak/*.bed.ts'], { timeout: 45 * minutes }),
-  'fresh-storms': { files: ['protocol/swarm/fresh-storms.bed.ts'], ...inIdleTime },
-  thousand: bed(['protocol/swarm/thousand.bed.ts'], {
-    require: support('lowest-priority'),
-    timeout: 60 * minutes,
-  }),
-  coverage: { files: ['**/*.{test,long}.ts'], require: inRealTime, timeout: 10 * minutes },
+/** The suite that lists the longest beginning of this path, if any lists one. */
+function suiteOf(path) {
+  const match = ({ beginnings }) =>
+    Math.max(0, ...beginnings.filter((one) => path.startsWith(one)).map(({ length }) => length))
+  return listed.filter((suite) => match(suite) > 0).sort((a, b) => match(b) - match(a))[0]
 }
 
-/** The sources decide, because dist keeps the compiled files of tests that were renamed or removed. */
-const matching = (patterns) => globSync(patterns, { cwd: `${__dirname}/..` }).sort()
+const long = endingIn('.long.ts')
 
-/** The files of a suite that also match the pattern `only`, and its options. */
-function suiteNamed(name, only = '**/*.ts') {
-  if (!Object.hasOwn(suites, name))
-    throw new Error(`there is no suite "${name}"; choose from ${Object.keys(suites).join(', ')}`)
-  const { files: patterns, except = [], require = [], ...options } = suites[name]
-  const all = patterns.flatMap((pattern) => {
-    const found = matching(pattern)
-    if (found.length === 0) throw new Error(`no file matches test/${pattern} of the suite "${name}"`)
-    return found
+/** The suites of all jobs, with the whole paths of their files. */
+const suites = listed.map((suite) => ({
+  ...suite,
+  files: ordered(
+    suite.beginnings,
+    long.filter((file) => suiteOf(file) === suite),
+  ),
+}))
+
+/** What `npm test` runs, slowest first. */
+const quick = {
+  mode: 'quick',
+  files: ordered(['network/', 'peer/', 'protocol/swarm/', ''], endingIn('.test.ts')),
+}
+
+/** Measurements that no job runs. */
+const benchmarks = { mode: 'network-serial', files: endingIn('.bench.ts') }
+
+/** These files, and all in test/ that they import or start, also indirectly. */
+function withHelpers(files) {
+  const found = new Set(files)
+  for (const file of found)
+    for (const [, name] of readFileSync(join(root, file), 'utf8').matchAll(/'([\w./-]+)\.js'/g)) {
+      const helper = posix.join(file, '..', `${name}.ts`)
+      if (paths.includes(helper)) found.add(helper)
+    }
+  return [...found]
+}
+
+/** Every job depends on these. */
+const sharedByAll = /^(package(-lock)?\.json$|\.ci\/|test\/jobs\.cjs$|test\/support\/(?!.*\.test\.ts$))/
+
+/**
+ * @param {readonly string[]} changed paths from the project's root
+ * @returns {Map<string, string[]>} each job that guards some of these paths, with those paths
+ */
+function jobsGuarding(changed) {
+  const guarded = Object.entries(jobs).map(([job, { guards }]) => {
+    const tests = suites.filter((suite) => suite.job === job).flatMap(({ files }) => files)
+    const code = withHelpers(tests).map((file) => `test/${file}`)
+    // Python programs and stored data lie beside the tests that use them.
+    const isData = (path) =>
+      !/\.(ts|md)$/.test(path) && tests.some((file) => path.startsWith(`test/${posix.dirname(file)}/`))
+    const isGuarded = (path) =>
+      guards.some((guard) => path.startsWith(guard)) ||
+      sharedByAll.test(path) ||
+      code.includes(path) ||
+      isData(path)
+    return [job, changed.filter(isGuarded)]
   })
-  const [wanted, unwanted] = [only, except].map(matching)
-  const files = [...new Set(all)].filter((file) => wanted.includes(file) && !unwanted.includes(file))
-  if (files.length === 0) throw new Error(`no file of the suite "${name}" matches test/${only}`)
-  return { files, options: { ...options, require: [...require, ...support('record-times')] } }
+  return new Map(guarded.filter(([, own]) => own.length > 0))
 }
 
-module.exports = { suiteNames: Object.keys(suites), suiteNamed }
+module.exports = { jobs, paths, suites, quick, benchmarks, withHelpers, jobsGuarding }

@@ -30,7 +30,7 @@ describe('skein bench finetune', () => {
   })
   after(() => place.leave())
 
-  it("gives TRL skein's epochs and rate, and measures both results (extended)", async () => {
+  it("gives TRL skein's epochs and rate, and measures both results", async () => {
     const { code, stdout, stderr } = await bench(
       '--python',
       'node trl.cjs',

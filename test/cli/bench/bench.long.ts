@@ -13,7 +13,7 @@ const fakePython = `${process.execPath} ${fileURLToPath(new URL('../../lab/bench
 const schema = resultSchema('engine', engineRowSchema)
 const small = ['bench', 'engine', '--size', 'nano', '--threads', '1', '--steps', '1']
 
-describe('skein bench engine (extended)', () => {
+describe('skein bench engine', () => {
   const place = new Workplace()
   after(() => place.remove())
   const skein = (args: readonly string[], env?: NodeJS.ProcessEnv) => run(realMain, args, place.folder, env)

@@ -1,4 +1,4 @@
-// The parts of `--hosts` that need no SSH server. network/bed/hosts.bed.ts has whole runs.
+// The parts of `--hosts` that need no SSH server. network/bed/hosts.long.ts has whole runs.
 
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'

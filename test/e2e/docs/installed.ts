@@ -1,4 +1,4 @@
-// The terminal that the files of the suite `manual` share, with skein installed once for all of them.
+// The terminal that the files of the job `manual` share, with skein installed once for all of them.
 import { resolve } from 'node:path'
 import { textOf } from './pages.js'
 import { Shell } from './shell.js'

@@ -1,4 +1,4 @@
-// Every library that the command loads, listed under the test of libraries.bed.ts that uses it.
+// Every library that the command loads, listed under the test of libraries.long.ts that uses it.
 export const libraryUses = {
   'reads every format of documents and tables': [
     ...[

@@ -8,7 +8,11 @@ import { fileURLToPath } from 'node:url'
 import { packageRoot } from '../../../src/base/node/package-root.js'
 import type { RunRecord } from '../../../src/protocol/records.js'
 import { packageFolder } from '../../../src/training/external/python.js'
+import { python as withTransformers } from '../reference/python.js'
 import { missingTorch } from '../reference/torch-python.js'
+
+// SKEIN_PYTHON may have PyTorch alone, as it does for the tests of the engine `torch`.
+if (process.env.SKEIN_REFERENCE_VENV !== undefined) process.env.SKEIN_PYTHON = withTransformers
 
 export const python = process.env.SKEIN_PYTHON ?? 'python3'
 export const inProject = (path: string): string => fileURLToPath(new URL(path, packageRoot))

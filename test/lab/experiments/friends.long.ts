@@ -6,7 +6,7 @@ import { measuresOf } from '../../../src/lab/experiments/measures.js'
 import type { EventRecord } from '../../../src/protocol/core/reports.js'
 import { Trials } from './trials.js'
 
-describe('Friends who tune nothing (extended)', () => {
+describe('Friends who tune nothing', () => {
   const file = readFileSync('peers/friends.yaml', 'utf8')
   const trials = new Trials()
   const minutes = 5

@@ -9,7 +9,7 @@ const slow = 'links=[{between: [north, south], bytesPerSecond: 200000, latencyMs
 const read = (...changes: string[]) => parseSwarmFile(four, 'test.yaml', changes)
 
 describe('The plan of a run', () => {
-  it('recommends nothing if clusters would drift apart, and says which link would be sufficient (extended)', async () => {
+  it('recommends nothing if clusters would drift apart, and says which link would be sufficient', async () => {
     // This simulates the longest rounds, which consist almost entirely of heartbeats.
     const quicker = [slow, 'links.0.latencyMs=1', 'devices.secondsPerStep=[0.01, 0.01, 0.02, 0.03]']
     const { choices, best, needs } = await planRun(

@@ -1,4 +1,4 @@
-// test/e2e/reference/scores.bed.ts compares the scores with scikit-learn, sacreBLEU and SciPy.
+// test/e2e/reference/scores.long.ts compares the scores with scikit-learn, sacreBLEU and SciPy.
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import {

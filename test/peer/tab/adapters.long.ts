@@ -139,7 +139,7 @@ describe('A browser that opened the link of a run with adapters', () => {
     await chen.stop()
   })
 
-  it('contributes to a run that holds nothing out (extended)', async () => {
+  it('contributes to a run that holds nothing out', async () => {
     const all = nest.start({
       name: 'alle',
       engine: 'onnx-cpu',
@@ -151,7 +151,7 @@ describe('A browser that opened the link of a run with adapters', () => {
     await all.stop()
   })
 
-  it('gets the base from another member if the link is from a holder, which has none (extended)', async () => {
+  it('gets the base from another member if the link is from a holder, which has none', async () => {
     const { run, addresses, invitation } = readTicket((await anser.next('listening')).ticket ?? '')
     const joining = { run, invitation, bootstrap: addresses }
     const dora = nest.start({ name: 'dora', role: 'holder', link: true, listen, ...joining })
@@ -161,7 +161,7 @@ describe('A browser that opened the link of a run with adapters', () => {
     await leave(page)
   })
 
-  it('trains if it cannot keep the base, and says so (extended)', async () => {
+  it('trains if it cannot keep the base, and says so', async () => {
     const profile = await browser.newContext()
     const page = await invited(profile, /download includes the base model/)
     // Without its store, every use of the database fails.

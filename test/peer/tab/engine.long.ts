@@ -118,10 +118,10 @@ describe('The engine of a tab', () => {
 
   it('gets the same results as Node', async () => trainsAsNode(await browser.newPage(), '127.0.0.1', 'auto'))
 
-  it('gets them for a Llama, too (extended)', async () =>
+  it('gets them for a Llama, too', async () =>
     trainsAsNode(await browser.newPage(), '127.0.0.1', 'auto', 'llama'))
 
-  it('gets them with Muon, too (extended)', async () =>
+  it('gets them with Muon, too', async () =>
     trainsAsNode(await browser.newPage(), '127.0.0.1', 'auto', 'llama', 'muon'))
 
   it('gets them for adapters with Muon, which whitens their inputs', async () =>
@@ -142,7 +142,7 @@ describe('The engine of a tab', () => {
   // The two hosts get different builds of the runtime.
   for (const host of ['127.0.0.1', 'friend.test'])
     for (const bits of [16, 8, 4] as const)
-      it(`gets them for adapters over a base in ${bits} bits, with a page from ${host}${bits === 8 ? ' (extended)' : ''}`, async () =>
+      it(`gets them for adapters over a base in ${bits} bits, with a page from ${host}`, async () =>
         trainsAsNode(await browser.newPage(), host, 'auto', 'llama', 'adamw', await adaptersOver(bits)))
 
   describe('on a GPU, which is emulated here', () => {
@@ -162,11 +162,11 @@ describe('The engine of a tab', () => {
       await trainsAsNode(await withGpu.newPage(), '127.0.0.1', 'onnx-webgpu', 'llama', 'muon')
     })
 
-    it('gets them for a Llama with AdamW (extended)', async () =>
+    it('gets them for a Llama with AdamW', async () =>
       trainsAsNode(await withGpu.newPage(), '127.0.0.1', 'onnx-webgpu', 'llama'))
 
     for (const bits of [16, 8, 4] as const)
-      it(`gets them for adapters over a base in ${bits} bits (extended)`, async () => {
+      it(`gets them for adapters over a base in ${bits} bits`, async () => {
         const adapted = await adaptersOver(bits)
         await trainsAsNode(await withGpu.newPage(), '127.0.0.1', 'onnx-webgpu', 'llama', 'adamw', adapted)
       })

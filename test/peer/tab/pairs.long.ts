@@ -17,7 +17,7 @@ const forwardRecords = `Worker = class extends Worker {
 }`
 const listen = ['/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/tcp/0/ws']
 
-describe('Pairs with a browser tab (extended)', () => {
+describe('Pairs with a browser tab', () => {
   let browser: Browser
   let server: PageServer
   withOwnCache()

@@ -81,7 +81,7 @@ describe('A browser that opened the link of a run', () => {
 
   it('trains, returns by itself after a reload, and leaves when asked to', () => visitRun(browser))
 
-  it('does so in Firefox, too (extended)', async function () {
+  it('does so in Firefox, too', async function () {
     const firefox = await openFirefox(this)
     await visitRun(firefox).finally(() => firefox.close())
   })
@@ -185,7 +185,7 @@ describe('A browser that opened the link of a run', () => {
     await Promise.all(all.map((peer) => peer.stop()))
   })
 
-  it('continues when its machine wakes up from sleep (extended)', async function () {
+  it('continues when its machine wakes up from sleep', async function () {
     if (process.platform !== 'linux') this.skip()
     const swarm = tinySwarm(paced)
     const tadorna = nest.start({ name: 'tadorna', founder: true, swarm, link: true, listen })
@@ -204,7 +204,7 @@ describe('A browser that opened the link of a run', () => {
     await tadorna.stop()
   })
 
-  it('computes nothing while it is paused, and then continues (extended)', async () => {
+  it('computes nothing while it is paused, and then continues', async () => {
     // Each peer has only the shards that it trains on.
     const corpus = await nest.write('mill.txt', 'The goose was at the mill.\n'.repeat(5_000))
     const data = { corpus, shards: 4, heldOut: 0.1, tokens: 40_000 }
@@ -223,7 +223,7 @@ describe('A browser that opened the link of a run', () => {
     await anas.stop()
   })
 
-  it('works in a cluster of a hierarchical run, and has the model of the run (extended)', async () => {
+  it('works in a cluster of a hierarchical run, and has the model of the run', async () => {
     const swarm = hierarchy(paced, [
       ['somateria', 'north'],
       ['tadorna', 'south'],

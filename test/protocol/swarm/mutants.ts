@@ -1,5 +1,8 @@
 // Safety rules of the protocol, and how to disable each of them by replacing one piece of compiled code.
 
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+
 export interface Mutant {
   /** The rule that no longer holds. */
   readonly rule: string
@@ -11,6 +14,16 @@ export interface Mutant {
   readonly instead: string
   /** What the storm has to report, if one invariant in particular should detect this. */
   readonly reported?: RegExp
+}
+
+/** The mutant's compiled file, with its rule disabled. */
+export function mutatedCode({ rule, file, code, instead }: Omit<Mutant, 'seed'>): string {
+  const pieces = readFileSync(new URL(`../../../src/protocol/core/${file}`, import.meta.url), 'utf8').split(
+    code,
+  )
+  const found = `dist/src/protocol/core/${file} has this code ${pieces.length - 1} times, not once: ${code}`
+  assert.equal(pieces.length, 2, `${found}\nupdate the mutant of the rule "${rule}"`)
+  return pieces.join(instead)
 }
 
 export const mutants: readonly Mutant[] = [

@@ -10,7 +10,7 @@ import { packageRoot } from '../../../src/base/node/package-root.js'
 import { scenarioOf } from '../../../src/lab/simulator/storms/scenario.js'
 import { storm as unchangedStorm } from '../../../src/lab/simulator/storms/storm.js'
 import { lawMutants, placementMutants } from './law-mutants.js'
-import { type Mutant, mutants } from './mutants.js'
+import { type Mutant, mutants, mutatedCode } from './mutants.js'
 import { recoveryMutants } from './recovery-mutants.js'
 import { waitingMutants } from './waiting-mutants.js'
 
@@ -19,7 +19,7 @@ const mostSeeds = 2_000
 
 const compiled = fileURLToPath(new URL('../../../src', import.meta.url))
 
-describe('Storms (extended)', () => {
+describe('Storms', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-mutants-'))
   after(async () => {
     await stop()
@@ -95,13 +95,11 @@ function replaceSeed({ rule }: Mutant, seed: number): void {
 
 /** A compiled module, with one piece replaced in one file of the core. */
 async function mutated<Module>(
-  { file, code, instead }: Omit<Mutant, 'seed'>,
+  mutant: Omit<Mutant, 'seed'>,
   module: string,
   outfile: string,
 ): Promise<Module> {
-  const pieces = readFileSync(join(compiled, 'protocol', 'core', file), 'utf8').split(code)
-  assert.equal(pieces.length, 2, `${file} holds this ${pieces.length - 1} times, not once: ${code}`)
-  const contents = pieces.join(instead)
+  const contents = mutatedCode(mutant)
   await build({
     entryPoints: [join(compiled, module)],
     outfile,
@@ -112,7 +110,7 @@ async function mutated<Module>(
     plugins: [
       {
         name: 'mutant',
-        setup: ({ onLoad }) => onLoad({ filter: RegExp(`/core/${file}$`) }, () => ({ contents })),
+        setup: ({ onLoad }) => onLoad({ filter: RegExp(`/core/${mutant.file}$`) }, () => ({ contents })),
       },
     ],
   })

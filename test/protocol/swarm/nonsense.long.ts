@@ -16,7 +16,7 @@ const SEEDS = [1, 2, 3, 4, 5, 6]
  */
 const RATE = 0.005
 
-describe('A real model with one faulty worker in five (extended)', () => {
+describe('A real model with one faulty worker in five', () => {
   it('is as good as without that worker, whatever it sends', async () => {
     const scheduleSteps = [250, 250]
     const usual = tinySetup({ scheduleSteps, engine: 'onnx-cpu' })

@@ -6,8 +6,6 @@ import { seed } from '../../support/seeds.js'
 export const parts = (first: number, last: number): readonly number[] =>
   Array.from({ length: last - first + 1 }, (_, i) => first + i)
 
-const partsInCi = 3
-
 /**
  * Declares one test for each part number, which checks the property on `numRuns` random cases.
  *
@@ -20,6 +18,6 @@ export function itHoldsInParts(
   law: fc.IRawProperty<unknown>,
 ): void {
   for (const part of partNumbers)
-    it(`${what} (part ${part}, ${numRuns} runs)${part > partsInCi ? ' (extended)' : ''}`, () =>
+    it(`${what} (part ${part}, ${numRuns} runs)`, () =>
       fc.assert(law, { numRuns, seed: 1_000 * seed + part }))
 }

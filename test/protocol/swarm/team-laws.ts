@@ -1,4 +1,4 @@
-// What holds when each cluster is one worker. teams.test.ts checks these laws, and mutants have to break them.
+// What holds when each cluster is one worker. teams.long.ts checks these laws, and mutants have to break them.
 
 import assert from 'node:assert/strict'
 import { peerId } from '../../../src/base/ids.js'

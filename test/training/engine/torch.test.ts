@@ -1,5 +1,5 @@
 // What the engine `torch` checks before it trains.
-// If PyTorch is installed, test/training/engine/conformance.test.ts checks its results.
+// test/e2e/reference/torch-engine.long.ts checks its results.
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,4 +1,4 @@
-// The families, as far as they can be tested without Python. test/e2e/reference/families.bed.ts compares their results.
+// The families, as far as they can be tested without Python. test/e2e/reference/families.long.ts compares their results.
 
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'

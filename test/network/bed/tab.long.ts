@@ -1,0 +1,54 @@
+// Friends who train in a browser at home, using a page from a web host that knows nothing about the run.
+import { homesOn } from './homes.js'
+import { flockOn, onBed } from './on-bed.js'
+import { visitorsOn } from './visitors.js'
+
+describe('Browsers of friends', () => {
+  const { need, site, visit } = visitorsOn(
+    () => bed(),
+    () => flock(),
+  )
+  const bed = onBed()
+  const flock = flockOn(bed)
+  const { home, relayOutside } = homesOn(bed, flock)
+  const run = { localSteps: 20, membership: 'ticket', stop: { versions: 1_000_000 } }
+
+  it('train with three peers from behind routers, and with the remaining ones after the first is killed', async function () {
+    need(this)
+    const page = await site()
+    const [first, second] = ['anser', 'branta'].map((name, i) => bed().host(name, 'wan', 20 + i))
+    const third = home(3)
+    const file = flock().swarm('homes', ['anser'], { ...run, startPeers: 3 })
+    flock().start(first, 'anser', ['peer', file, '--link'])
+    const ticket = await flock().ticketOf('anser')
+    flock().start(second, 'branta', ['join', ticket, '--listen', '0.0.0.0', '--link'])
+    flock().start(third, 'cygnus', ['join', ticket, '--listen', '0.0.0.0'])
+    await flock().next('voters', ({ voters, next }) => voters.length === 3 && next === null)
+    const names = ['maria', 'jonas']
+    for (const [i, name] of names.entries()) await visit(home(i + 1), page, 'anser', name)
+    await Promise.all(names.map((name) => flock().next('applied', ({ worker }) => worker === name)))
+    const since = flock().records.length
+    await flock().kill('anser')
+    const { time } = await flock().next('leader', ({ term }) => term > 1, since)
+    const isLater = (record: { readonly time: string }) => record.time > time
+    for (const name of names)
+      await flock().next('applied', (one) => one.worker === name && isLater(one), since)
+    flock().assertKept()
+  })
+
+  for (const browser of ['chromium', 'firefox'] as const)
+    it(`train through a relay if no peer can be dialed: ${browser}`, async function () {
+      need(this, browser)
+      const relay = await relayOutside()
+      const [here, there] = [home(1), home(2)]
+      flock().start(here, 'anser', [
+        'peer',
+        flock().swarm('homes', ['anser'], run),
+        '--relay',
+        relay,
+        '--link',
+      ])
+      await visit(there, await site(), 'anser', 'maria', browser)
+      await flock().next('applied', ({ worker }) => worker === 'maria')
+    })
+})
