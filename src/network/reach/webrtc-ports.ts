@@ -3,15 +3,17 @@
 // A listener of node-datachannel 0.33.4 cannot be stopped safely. Because of an uninitialized flag, its socket usually
 // stays open with a pointer to the freed listener, and a later request from a browser can crash the process. But an
 // open listener keeps its event loop running, so each one lives in a thread that does not keep the process alive.
+// Node frees the listener when it ends that thread, so an exiting process first closes the socket itself.
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { isIPv6 } from 'node:net'
 import type { Listener, PeerId, Transport, Upgrader } from '@libp2p/interface'
 import { ServiceThread } from '../../base/node/thread-calls.js'
+import { closeSockets, type OpenSocket } from './open-sockets.js'
 import type { PortService } from './webrtc-port-worker.js'
 
-/** How long an exiting process waits for a thread, which is idle unless it has died. */
-const STOP_MS = 1_000
+/** How long an exiting process waits for an idle thread to get a core. */
+const STOP_MS = 10_000
 /** A request's user name also serves as its ICE password (RFC 8445). An invalid one aborts the native library. */
 const ICE_PASSWORD = /^[A-Za-z\d+/]{22,256}$/
 
@@ -28,7 +30,13 @@ interface OpenPort {
   onRequest: ((request: StunRequest) => void) | null
 }
 
-const openPorts = new Map<OpenPort, ServiceThread<PortService>>()
+/** The thread with a port's listener, and the sockets that this has opened. */
+interface Holder {
+  readonly thread: ServiceThread<PortService>
+  readonly sockets: readonly OpenSocket[]
+}
+
+const openPorts = new Map<OpenPort, Holder>()
 
 /** The private members of libp2p's WebRTCDirectListener that are used here. */
 interface DirectListener extends Listener {
@@ -75,19 +83,29 @@ async function borrowPort(host: string, port: number, onRequest: OpenPort['onReq
     (open) => open.onRequest === null && open.host === host && (port === 0 || open.port === port),
   )
   if (idle !== undefined) return Object.assign(idle, { onRequest })
+  if (openPorts.size === 0) await silenceLibrary()
   const opened: OpenPort = { host, port: await findFreePort(host, port), onRequest }
   const thread = new ServiceThread<PortService>(new URL('./webrtc-port-worker.js', import.meta.url), {
     onNotice: (request) => opened.onRequest?.(request as StunRequest),
   })
-  try {
-    await thread.call('listen', [host, opened.port])
-  } catch (error) {
+  const sockets = await thread.call('listen', [host, opened.port]).catch(async (error) => {
     await thread.close()
     throw error
-  }
+  })
   if (openPorts.size === 0) process.once('exit', stopListeners)
-  openPorts.set(opened, thread)
+  openPorts.set(opened, { thread, sockets })
   return opened
+}
+
+/**
+ * Until its first connection, the native library reports malformed requests and closed sockets on standard output, which
+ * may carry JSON. This begins a connection that has no other end, and so sends nothing.
+ */
+async function silenceLibrary(): Promise<void> {
+  const { PeerConnection } = await import('node-datachannel')
+  const connection = new PeerConnection('unused', { iceServers: [], bindAddress: '127.0.0.1' })
+  connection.createDataChannel('unused').close()
+  connection.close()
 }
 
 /** The native library neither chooses a port for 0, nor says why it cannot open one. A trial socket does both. */
@@ -103,7 +121,9 @@ async function findFreePort(host: string, port: number): Promise<number> {
 
 /** A listener that delivered a request while Node ends its thread would abort the process. */
 function stopListeners(): void {
-  for (const thread of openPorts.values()) {
+  for (const { thread, sockets } of openPorts.values()) {
+    closeSockets(sockets)
+    if (thread.hasEnded) continue
     const stopped = new Int32Array(new SharedArrayBuffer(4))
     void thread.call('stop', [stopped])
     Atomics.wait(stopped, 0, 0, STOP_MS)

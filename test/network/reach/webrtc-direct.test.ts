@@ -16,6 +16,11 @@ const stunRequest = Buffer.concat([
   Buffer.from('\x00\x06\x00\x0ccalled:guest'),
   Buffer.from(`00080014${'00'.repeat(20)}`, 'hex'),
 ])
+/** Its user name is longer than the whole request. */
+const malformedRequest = Buffer.from(`000100082112a442${'01'.repeat(12)}0006004000000000`, 'hex')
+
+/** Makes glibc overwrite freed memory, so that a use after a free crashes every time. */
+const strictHeap = { GLIBC_TUNABLES: 'glibc.malloc.perturb=165:glibc.malloc.tcache_count=0' }
 
 describe('A peer that listens for WebRTC', () => {
   afterEach(closePeers)
@@ -74,15 +79,21 @@ describe('A peer that listens for WebRTC', () => {
     socket.close()
   })
 
-  it('lets its program go on and exit while requests keep arriving', async () => {
-    const program = start(script('../network/reach/closing-listener.js'), [], '.')
-    const port = Number.parseInt(await program.shows('\n'), 10)
-    const socket = createSocket('udp4')
-    const calling = setInterval(() => socket.send(stunRequest, port, '127.0.0.1'), 20)
-    const { code, stdout, stderr } = await program.ended
-    clearInterval(calling)
-    socket.close()
-    assert.equal(code, 0, stderr)
-    assert.equal(stdout, `${port}\n`.repeat(5))
-  })
+  for (const [ending, exitCode] of [
+    ['has nothing left to do', 0],
+    ['calls process.exit', 7],
+  ] as const)
+    it(`lets its program go on, and prints nothing, while requests keep arriving, until it ${ending}`, async () => {
+      const program = start(script('../network/reach/closing-listener.js'), [`${exitCode}`], '.', strictHeap)
+      const port = Number.parseInt(await program.shows('\n'), 10)
+      const socket = createSocket('udp4')
+      const calling = setInterval(() => {
+        for (const request of [stunRequest, malformedRequest]) socket.send(request, port, '127.0.0.1')
+      }, 1)
+      const { code, stdout, stderr } = await program.ended
+      clearInterval(calling)
+      socket.close()
+      assert.equal(code, exitCode, stderr)
+      assert.equal(stdout, `${port}\n`.repeat(5))
+    })
 })
