@@ -36,6 +36,10 @@ export async function peersOfFolder(folder: string): Promise<readonly LocalPeerF
   )
 }
 
+/** Whether a peer is running, but has no status yet. A resumed one has that of its previous process until it is ready. */
+export const isStarting = ({ running, pid, status }: LocalPeerFolder): boolean =>
+  running && status?.pid !== pid
+
 /** The advice while a running peer has no status. */
 export const awaitStart =
   'try again once training begins; a fine-tune first generates samples for replay, which can take minutes'

@@ -7,8 +7,11 @@ import { type LockHolder, lockHolder } from '../peer/store/folder-lock.js'
 import { groupPaths, type PeerPaths, peerPaths, runPaths } from '../peer/store/run-paths.js'
 import { errorCode, storeError } from '../peer/store/store-error.js'
 import { commandLine } from './command-line.js'
+import type { Io } from './io.js'
 import { resumeArguments } from './launch/resume-command.js'
 import { loadSavedOptions } from './launch/saved-options.js'
+import { isStarting, type LocalPeerFolder, peersOfFolder } from './local-peers.js'
+import { withProgress } from './output/progress.js'
 
 const everyMs = 100
 /** How long a peer on a busy machine may take to notice a request. */
@@ -50,6 +53,27 @@ export async function awaitPeers(
       await setTimeout(everyMs)
     }
   }
+}
+
+/**
+ * Waits until a suitable peer has started, or none is starting any more. There is no limit, as a peer may first download
+ * a model or generate samples for replay.
+ *
+ * @returns the peers of the folder, without those that are still starting
+ */
+export function awaitStarted(
+  io: Pick<Io, 'stderr'>,
+  folder: string,
+  isSuitable: (peer: LocalPeerFolder) => boolean,
+): Promise<readonly LocalPeerFolder[]> {
+  return withProgress(io, `waiting for a peer in ${folder} that is still starting`, async () => {
+    for (; ; await setTimeout(everyMs)) {
+      const peers = await peersOfFolder(folder)
+      const others = peers.filter((peer) => !isStarting(peer))
+      if (others.length === peers.length || others.some((peer) => peer.running && isSuitable(peer)))
+        return others
+    }
+  })
 }
 
 /** Waits for peers that are stopping. There is no limit, as each peer has its own, derived from its steps and model. */

@@ -1,7 +1,7 @@
 // `skein ticket` and `skein revoke` with a run folder, and tickets passed to forked peers.
 
 import assert from 'node:assert/strict'
-import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { sha256 } from '../../src/base/node/sha256.js'
 import { parseLifetime } from '../../src/cli/commands/ticket.js'
@@ -105,15 +105,58 @@ describe('From a run folder', () => {
     assert(issued >= before && issued <= Date.now())
   })
 
-  it('skein ticket and skein status tell a peer that is still starting from one that is not running', async () => {
+  it('skein status tells a peer that is still starting from one that is not running', async () => {
     const paths = peerPaths(join(place.folder, 'runs/early'), 'wren')
     mkdirSync(paths.root, { recursive: true })
-    for (const command of ['ticket', 'status']) {
+    for (const command of ['ticket', 'status'])
       assert.match((await skein(command, 'runs/early')).stderr, /what to do: start/)
-      const lock = await lockPeer(paths.lock, 'wren')
-      const { stderr } = await skein(command, 'runs/early').finally(() => lock.release())
-      assert.match(stderr, /what to do: try again once training begins/)
+    const lock = await lockPeer(paths.lock, 'wren')
+    const { stderr } = await skein('status', 'runs/early').finally(() => lock.release())
+    assert.match(stderr, /what to do: try again once training begins/)
+  })
+
+  describe('while the peer is still starting,', () => {
+    const paths = peerPaths(join(place.folder, 'runs/trio'), 'anser')
+    const moved = ['/ip4/192.168.0.7/tcp/4999']
+    const becomeReady = () => {
+      writeFileSync(`${paths.status}.new`, JSON.stringify({ ...status, pid: process.pid, addresses: moved }))
+      renameSync(`${paths.status}.new`, paths.status)
     }
+    let release: () => Promise<void>
+    beforeEach(async () => {
+      const lock = await lockPeer(paths.lock, 'anser')
+      release = async () => lock.release()
+    })
+    afterEach(async () => {
+      await release()
+      writeFileSync(paths.status, JSON.stringify(status))
+    })
+
+    /** Runs a command, and calls `then` once it says that it waits. */
+    async function afterWaiting(then: () => unknown, ...args: string[]) {
+      const running = place.start(...args)
+      running.process.stderr?.on('data', (text) => {
+        if (String(text).includes('waiting for a peer in runs/trio that is still starting')) then()
+      })
+      return running.ended
+    }
+
+    it('skein ticket waits for its first status', async () => {
+      rmSync(paths.status)
+      const { code, stdout, stderr } = await afterWaiting(becomeReady, 'ticket', 'runs/trio')
+      assert.equal(code, 0, stderr)
+      assert.deepEqual(readTicket(stdout).addresses, moved)
+    })
+
+    it('skein ticket does not give the addresses that it had before it was resumed', async () => {
+      const { stdout } = await afterWaiting(becomeReady, 'ticket', 'runs/trio', '--name', 'anser')
+      assert.deepEqual(readTicket(stdout).addresses, moved)
+    })
+
+    it('skein revoke waits too, but not for a peer that has ended', async () => {
+      const { stderr } = await afterWaiting(release, 'revoke', 'runs/trio', 'attic')
+      assert.match(stderr, /still starting.*no voter of the run is running/s)
+    })
   })
 
   it('skein ticket --json prints the ticket, its id and when it expires', async () => {

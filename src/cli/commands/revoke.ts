@@ -9,8 +9,9 @@ import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import type { PeerStatus, StatusMember } from '../../protocol/ports/status.js'
 import { isTicket, readTicket } from '../../protocol/wire/ticket.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { founderIn, peersOfFolder } from '../local-peers.js'
+import { founderIn, type LocalPeerFolder, peersOfFolder } from '../local-peers.js'
 import { withProgress } from '../output/progress.js'
+import { awaitStarted } from '../peer-requests.js'
 import { checkRevocable, isUpperVoter, votersAmong } from '../revocation.js'
 
 interface RevokeOptions {
@@ -43,7 +44,9 @@ export function addRevoke(program: Command, context: CommandContext, exit: (code
       '\nExamples:\n  skein revoke runs/trio attic --reason "stolen laptop"\n  skein revoke runs/trio skein1...',
     )
     .action(async (folder: string, text: string, { reason }: RevokeOptions) => {
-      const peers = (await peersOfFolder(folder)).flatMap(({ running, status }) => (running && status) || [])
+      const isVoter = ({ status }: LocalPeerFolder) => status !== null && votersAmong([status]).length > 0
+      const started = await awaitStarted(context.io, folder, isVoter)
+      const peers = started.flatMap(({ running, status }) => (running && status) || [])
       const voters = votersAmong(peers)
       const founder = hasGroup(folder) ? await founderIn(folder) : undefined
       const isBetweenRuns = voters.length === 0 && founder?.running === false

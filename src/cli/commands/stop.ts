@@ -9,7 +9,7 @@ import { cleanLines } from '../../views/format/format.js'
 import { commandLine } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { loadHostRecords, stopLeftovers, unreachedError, waitForHosts } from '../hosts/host-records.js'
-import { awaitStart, type LocalPeerFolder, peerNames, peersOfFolder } from '../local-peers.js'
+import { awaitStart, isStarting, type LocalPeerFolder, peerNames, peersOfFolder } from '../local-peers.js'
 import { withProgress } from '../output/progress.js'
 import { awaitExit, awaitPeers, endStay, resumeLines, setRequest } from '../peer-requests.js'
 
@@ -89,8 +89,7 @@ async function stopOtherMachines(
   running: readonly LocalPeerFolder[],
   hosted: readonly string[],
 ): Promise<readonly string[]> {
-  // A resumed peer has the status of its previous process until it is ready.
-  const ready = running.filter(({ pid, status }) => status?.pid === pid)
+  const ready = running.filter((peer) => !isStarting(peer))
   let isRefused = false
   for (const { name } of ready) {
     const { stopRunAnswer } = peerPaths(folder, name)

@@ -11,8 +11,9 @@ import { ticketLimitsText } from '../../views/format/ticket-text.js'
 import { commandLine } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { resumeArguments } from '../launch/resume-command.js'
-import { awaitStart, founderIn, type LocalPeerFolder, peersOfFolder } from '../local-peers.js'
+import { founderIn, type LocalPeerFolder } from '../local-peers.js'
 import { wholeNumber } from '../options/run-options.js'
+import { awaitStarted } from '../peer-requests.js'
 import { linksOfFolder } from '../supervisor/live-page.js'
 
 interface TicketOptions {
@@ -34,7 +35,7 @@ export function addTicket(program: Command, { io }: CommandContext, exit: (code:
     .argument('<run-folder>', 'folder of a run that this machine takes part in, as in runs/trio')
     .summary('prints a new ticket that lets another machine join a run')
     .description(
-      'Prints a new ticket: a line of text that lets another machine join the run. Any member on this machine can sign it, not only the founder. Only the ticket goes to stdout.',
+      'Prints a new ticket: a line of text that lets another machine join the run. Any member on this machine can sign it, not only the founder. It waits for a peer that is still starting. Only the ticket goes to stdout.',
     )
     .addOption(
       new Option(
@@ -88,10 +89,10 @@ export function addTicket(program: Command, { io }: CommandContext, exit: (code:
     )
     .action(async (folder: string, options: TicketOptions) => {
       const { expires, name, json, link: isLink } = options
+      // Only the founder signs for a group, and nobody knows which peer that is before it has started.
+      const peers = await awaitStarted(io, folder, (peer) => (name ? peer.name === name : !options.group))
       const founder = options.group && (await founderIn(folder))
-      const peer = signer(await peersOfFolder(folder), folder, name ?? founder?.name)
-      if (peer.running && peer.status === null)
-        throw new UserError('network', `${peer.name} in ${folder} is still starting`, awaitStart)
+      const peer = signer(peers, folder, name ?? founder?.name)
       const all = peer.status?.addresses ?? []
       if (all.length === 0) throw unreachable(peer.name, folder)
       const addresses = isLink ? all.filter(isForBrowsers) : all
@@ -146,13 +147,13 @@ function limitsIn({ role, invites, uses, site }: TicketOptions): AskedLimits | u
   }
 }
 
-/** Prefers a running peer, as it can be reached, and one with a status, as it has been admitted and can sign. */
+/** Prefers a running peer, as it can be reached. */
 function signer(
   peers: readonly LocalPeerFolder[],
   folder: string,
   name: string | undefined,
 ): LocalPeerFolder {
-  if (name === undefined) return peers.find(({ running, status }) => running && status !== null) ?? peers[0]
+  if (name === undefined) return peers.find(({ running }) => running) ?? peers[0]
   const named = peers.find((peer) => peer.name === name)
   if (named !== undefined) return named
   throw new UserError(
