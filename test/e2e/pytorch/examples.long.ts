@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { mean } from '../../../src/base/statistics.js'
 import { recordsOf } from '../../../src/protocol/records.js'
 import { type Running, realMain, start, Workplace, watched } from '../../cli/processes.js'
 import { assistant, jsonLines, user } from '../../data/chat/marked.js'
@@ -160,9 +161,12 @@ for path in sys.argv[2:]:
 
   for (const name of ['accelerate', 'lightning'])
     it(`let ${name} train on two peers, each on its own order of the data`, async () => {
-      const losses = (await pair(name, 'model.pt', text, '--steps', '80')).map(({ loss }) => loss)
+      const rounds = await pair(name, 'model.pt', text, '--steps', '80')
+      const losses = rounds.map(({ loss }) => loss)
       assert.notEqual(losses[0], losses[1])
-      assert.ok(losses[0] > 4 && losses.at(-1)! < 3.6, losses.join())
+      // The last round may be a single step, whose loss depends on its batch more than on the model.
+      const lastSteps = rounds.flatMap(({ loss, steps }) => Array<number>(steps).fill(loss)).slice(-20)
+      assert.ok(losses[0] > 4 && mean(lastSteps) < 3.5, losses.join())
     })
 
   it("let TRL's DPOTrainer learn a preference on two peers", async () => {
