@@ -23,7 +23,7 @@ import { Workplace } from '../../cli/processes.js'
 import { jsonLines } from '../../data/chat/marked.js'
 import { whyNoHub } from './hub.js'
 import { ollamaIn, programOf, Server, serveGguf, whyNoProgram } from './programs.js'
-import { isOnHub, publishedFamilies, publishedFolder, savePublished } from './published-families.js'
+import { howToGet, isOnHub, publishedFamilies, savePublished } from './published-families.js'
 import { fileOf, python, whyNoPython } from './python.js'
 
 const [system, user, assistant, tool] = ['system', 'user', 'assistant', 'tool'].map(
@@ -157,9 +157,7 @@ describe('The published chat template', function () {
   let transformers: ChildProcessWithoutNullStreams | undefined
   let replies: AsyncIterator<string>
   before(async function () {
-    const reason = publishedFolder
-      ? (whyNoPython() ?? whyNoProgram('ollama') ?? whyNoProgram('llama.cpp'))
-      : 'SKEIN_FAMILIES is not set'
+    const reason = whyNoPython() ?? whyNoProgram('ollama') ?? whyNoProgram('llama.cpp')
     if (reason !== null) {
       console.log(`    skipped: ${reason}`)
       this.skip()
@@ -220,7 +218,11 @@ describe('The published chat template', function () {
       let model: Awaited<ReturnType<typeof prepare>>
       before(async function () {
         const { tokenizer } = publishedFamilies[name]
-        if (isOnHub(tokenizer) && (await whyNoHub(tokenizer)) !== null) this.skip()
+        const reason = isOnHub(tokenizer) ? await whyNoHub(tokenizer) : howToGet(name)
+        if (reason !== null) {
+          console.log(`      skipped: ${reason}`)
+          this.skip()
+        }
         model = await prepare()
       })
       // Each tokenizer takes hundreds of megabytes.
