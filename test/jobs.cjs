@@ -85,7 +85,12 @@ const jobs = {
       'peers/service/',
     ],
     lanes: [
-      [onNewestNode('network-serial', ...within('network/bed', 'cluster hierarchy hosts login'))],
+      [
+        onNewestNode(
+          'network-serial',
+          ...within('network/bed', 'hosts hierarchy clusters login-nodes cluster-traffic login-traffic'),
+        ),
+      ],
       [suite('alone', 'e2e/slurm/')],
     ],
   },

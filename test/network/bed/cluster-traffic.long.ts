@@ -1,8 +1,10 @@
 // Counts the bytes between two labs. Heartbeats make them depend on how long a round takes, so it needs an idle machine.
 
 import assert from 'node:assert/strict'
+import type { Bed } from './bed.js'
+import type { Flock } from './flock.js'
 import { Labs } from './labs.js'
-import { flockOn, onBed } from './on-bed.js'
+import { baseline, flockOn, onBed } from './on-bed.js'
 
 const ROUNDS = 10
 /** Cheap steps and large contributions, so that one lab nearly fills the link. */
@@ -12,17 +14,22 @@ describe('The bytes per round between two labs', () => {
   const bed = onBed()
   const flock = flockOn(bed)
   const five = ['north-2', 'north-3', 'south-1', 'south-2', 'south-3']
-  let ofTwo = Number.NaN
+  const ofTwo = baseline((bed, flock) => measure(bed, flock, ['south-1'], true))
 
-  async function measure(names: readonly string[], aggregate: boolean): Promise<number> {
-    const labs = new Labs(bed(), flock())
-    await labs.found(flock().text(), ...busyLink, `run.outer.aggregate=${aggregate}`)
+  async function measure(
+    bed: Bed,
+    flock: Flock,
+    names: readonly string[],
+    aggregate: boolean,
+  ): Promise<number> {
+    const labs = new Labs(bed, flock)
+    await labs.found(flock.text(), ...busyLink, `run.outer.aggregate=${aggregate}`)
     await labs.join(names)
-    await Promise.all(names.map((name) => flock().next('contributed', ({ peer }) => peer === name)))
+    await Promise.all(names.map((name) => flock.next('contributed', ({ peer }) => peer === name)))
     const afterRounds = async (rounds: number) => {
-      const contributions = flock().of('contributed').length + rounds * (names.length + 1)
-      await flock().next('contributed', () => flock().of('contributed').length >= contributions)
-      return { bytes: labs.crossed, ms: performance.now(), versions: flock().of('applied').length }
+      const contributions = flock.of('contributed').length + rounds * (names.length + 1)
+      await flock.next('contributed', () => flock.of('contributed').length >= contributions)
+      return { bytes: labs.crossed, ms: performance.now(), versions: flock.of('applied').length }
     }
     // Snapshots cross first.
     const before = await afterRounds(3)
@@ -30,7 +37,7 @@ describe('The bytes per round between two labs', () => {
     const [bytes, ms, versions] = (['bytes', 'ms', 'versions'] as const).map(
       (key) => (after[key] - before[key]) / ROUNDS,
     )
-    const [crossed, payload] = [bytes, flock().of('contributed')[0].bytes].map((count) =>
+    const [crossed, payload] = [bytes, flock.of('contributed')[0].bytes].map((count) =>
       Math.round(count / 1000),
     )
     console.log(
@@ -39,16 +46,12 @@ describe('The bytes per round between two labs', () => {
     return bytes
   }
 
-  it('of one machine each are the baseline', async () => {
-    ofTwo = await measure(['south-1'], true)
-  })
-
-  it('of three machines each are at most 1.3 times as many', async () => {
-    assert.ok((await measure(five, true)) <= 1.3 * ofTwo)
+  it('of three machines each are at most 1.3 times those of one machine each', async () => {
+    assert.ok((await measure(bed(), flock(), five, true)) <= 1.3 * ofTwo())
   })
 
   it('are over twice as many without run.outer.aggregate', async () => {
-    assert.ok((await measure(five, false)) > 2 * ofTwo)
+    assert.ok((await measure(bed(), flock(), five, false)) > 2 * ofTwo())
   })
 })
 

@@ -10,16 +10,36 @@ import { whyNoBed } from './tools.js'
 
 let said = false
 
+function skipWithoutBed(test: Mocha.Context): void {
+  const reason = whyNoBed()
+  if (reason === null) return
+  if (!said) console.log(`    skipped because the test bed is not available: ${reason}`)
+  said = true
+  test.skip()
+}
+
+/** Takes a measurement on a bed of its own, before the tests of a group compare theirs with it. Call this in a `describe`. */
+export function baseline(measure: (bed: Bed, flock: Flock) => Promise<number>): () => number {
+  let measured = Number.NaN
+  before('the baseline', async function () {
+    skipWithoutBed(this)
+    const bed = new Bed()
+    const flock = new Flock(bed)
+    try {
+      measured = await measure(bed, flock)
+    } finally {
+      await bed.remove()
+      flock.remove()
+    }
+  })
+  return () => measured
+}
+
 /** Call this in a `describe`. The bed exists while a test is running. */
 export function onBed(): () => Bed {
   let bed: Bed | null = null
   beforeEach(function () {
-    const reason = whyNoBed()
-    if (reason !== null) {
-      if (!said) console.log(`    skipped because the test bed is not available: ${reason}`)
-      said = true
-      this.skip()
-    }
+    skipWithoutBed(this)
     bed = new Bed()
   })
   afterEach(async function () {
