@@ -1,25 +1,35 @@
-# Runs every *.test.ts on the supported versions of Node. It needs no root: the tests that mount a small disk skip themselves.
-# The other suites are run by .ci/run.
+# Every push runs `npm test` and `npm start` on each supported system and version of Node.
+# The jobs of test/jobs.cjs run side by side every night, and on demand.
 name: Test
 
-on: [push, pull_request]
+on:
+  push:
+  pull_request:
+  schedule:
+    - cron: '17 3 * * *'
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
-  test:
-    name: Node ${{ matrix.node }}
-    runs-on: ubuntu-24.04
+  quick:
+    name: Node ${{ matrix.node }} on ${{ matrix.os }}
+    runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22, 24]
+        include:
+          - { os: ubuntu-24.04, node: 20 }
+          - { os: ubuntu-24.04, node: 22 }
+          - { os: ubuntu-24.04, node: 24 }
+          - { os: macos-latest, node: 24 }
+          - { os: windows-latest, node: 24 }
     steps:
       - uses: actions/checkout@v6
         with:
@@ -29,5 +39,48 @@ jobs:
           node-version: ${{ matrix.node }}
           cache: npm
       - run: npm ci
+      - run: npm start
       - run: npm test
-      - run: npm run test:suite -- slow,slow-simulated
+        if: ${{ !cancelled() }}
+
+  table:
+    name: Read the table of jobs
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      jobs: ${{ steps.read.outputs.jobs }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - id: read
+        run: |
+          jobs=$(node .ci/jobs.cjs matrix)
+          echo "jobs=$jobs" >>"$GITHUB_OUTPUT"
+
+  job:
+    name: ${{ matrix.job }}
+    needs: table
+    runs-on: ubuntu-24.04
+    timeout-minutes: ${{ matrix.timeout }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include: ${{ fromJSON(needs.table.outputs.jobs) }}
+    # .ci/run needs Debian and root, and the tests make network namespaces. --init reaps the processes that they kill.
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      # git refuses a clone that belongs to another user.
+      - run: chown -R root:root .
+      - run: .ci/run "$JOB"
+        env:
+          JOB: ${{ matrix.job }}
