@@ -18,6 +18,7 @@ import {
 } from '../store/versioned-files.js'
 import { markedBest } from './best-checkpoint.js'
 import { lossText } from './checkpoint-file.js'
+import { finishedVersions } from './finished-versions.js'
 
 export interface CheckpointMetadata {
   readonly run: string
@@ -51,7 +52,7 @@ export interface Checkpoint {
 const format = 'skein-1'
 
 /**
- * Writes the checkpoint of a version, and removes all other checkpoints except the newest `keep` and the best.
+ * Writes the checkpoint of a version, and prunes the others.
  *
  * @param every the interval of scheduled checkpoints. Any other version is kept only until there is a newer one.
  * @returns the path of the new checkpoint
@@ -71,7 +72,11 @@ export async function saveCheckpoint(
   return path
 }
 
-/** Removes all checkpoints except the newest `keep`, the best, and the `spared` versions. @throws StoreError */
+/**
+ * Removes all checkpoints except the newest `keep`, the best, those with which the run has finished, and the `spared` versions.
+ *
+ * @throws StoreError
+ */
 export async function pruneCheckpoints(
   folder: string,
   keep: number,
@@ -79,7 +84,8 @@ export async function pruneCheckpoints(
   ...spared: number[]
 ): Promise<void> {
   const best = await markedBest(folder)
-  await keepNewestVersions(folder, keep, every, best === null ? spared : [...spared, best.version])
+  const kept = [...spared, ...(best === null ? [] : [best.version]), ...(await finishedVersions(folder))]
+  await keepNewestVersions(folder, keep, every, kept)
 }
 
 async function writeCheckpoint(

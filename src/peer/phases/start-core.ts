@@ -5,6 +5,7 @@ import { entriesOf } from '../../base/records.js'
 import type { RunEnd } from '../../protocol/core/state.js'
 import { RoundAborted } from '../../protocol/ports/trainer.js'
 import { validatesBetweenRounds } from '../../training/engine/names.js'
+import { markFinished } from '../checkpoints/finished-versions.js'
 import { revokedBetweenRuns } from '../group/founder-files.js'
 import { RunHistory } from '../history/run-history.js'
 import { Contacts } from '../join/contacts.js'
@@ -36,6 +37,8 @@ export async function startCore(peer: PreparedPeer) {
   const { corpus, trainer, evaluation, speed, held, hasUpperLog, siteDataset } = peer
   const { effectiveGenesis, run } = entered
   const revoked = entered.genesis.founder === mesh.self ? await revokedBetweenRuns(options.folder) : {}
+  const finishedBefore = lastEnd(disk.paths.status, run)
+  if (finishedBefore !== undefined) await markFinished(disk.run.checkpoints, finishedBefore.version)
   const ends: Ends = { isRunStopped: false, deserted: null }
   let fail: (error: unknown) => void = () => {}
   const broken = new Promise<never>((_, reject) => {
@@ -71,7 +74,7 @@ export async function startCore(peer: PreparedPeer) {
       isOnGpu: trainer.info.isOnGpu,
       validatesBetweenRounds: validatesBetweenRounds(trainer.info.name),
       knowsInitialModel: ownStates.knowsInitialModel,
-      finishedBefore: lastEnd(disk.paths.status, run),
+      finishedBefore,
       revokedBefore: revocations.all(),
     },
     common: {

@@ -31,6 +31,7 @@ import {
   type StepContext,
   warn,
 } from '../step-context.js'
+import { validateFinishedVersion } from '../validation/measuring.js'
 import { isNeededToCatchUp } from './catching-up.js'
 import { admittedPeer, dialIfReplica, dialKnownReplicas } from './dialing.js'
 import { donorsOf } from './donors.js'
@@ -95,6 +96,7 @@ export function commitToReplica(ctx: StepContext, entry: Entry): void {
   if (entry.kind === 'admit') dialIfReplica(ctx, admittedPeer(entry))
   if (entry.kind === 'limit') reportStopRule(ctx, ledger)
   if (entry.kind === 'validate') saveIfBest(ctx, entry.version)
+  if (entry.kind === 'no-op' && replica.ledger.finished !== null) validateFinishedVersion(ctx)
   if (entry.kind === 'tune') reportTuned(ctx)
   if (entry.kind === 'apply' && entry.apart !== undefined)
     changeReplica(ctx, { lastMergeVersion: entry.version })

@@ -136,6 +136,17 @@ export function validateIfDue(ctx: StepContext, version = versionToValidate(ctx.
   emit(ctx, { type: 'validate', version })
 }
 
+/**
+ * Validates the last version of a finished run that now goes on. Its loss came too late for the ledger, so a worse
+ * version could otherwise replace it as the best.
+ */
+export function validateFinishedVersion(ctx: StepContext): void {
+  const { replica, finishing } = ctx.state
+  if (replica === null || replica.healing !== null || finishing !== null || !isValidator(ctx.state)) return
+  const { version, validation } = replica.ledger
+  if (replica.applied === version && version > (validation.last?.version ?? 0)) validateIfDue(ctx, version)
+}
+
 /** Records a loss that this peer has measured, and sends it to the leader. On the common set, it is the run's loss. */
 export function onValidated(ctx: StepContext, event: Extract<NewEvent, { type: 'validated' }>): void {
   const { version, loss, accuracy, exact } = event
