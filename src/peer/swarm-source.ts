@@ -12,6 +12,7 @@ import { SwarmDocument } from '../protocol/swarmfile/document.js'
 import { type Checks, parseSwarmFile } from '../protocol/swarmfile/parse.js'
 import type { SwarmFile } from '../protocol/swarmfile/schema.js'
 import { group } from '../protocol/swarmfile/unvalidated.js'
+import { setsStopRule } from './options/deadline.js'
 
 /** Reads and checks the swarm file at `path`, and applies `assignments`. @param more see `parseSwarmFile` */
 export function readSwarmFile(path: string, assignments: readonly string[], more?: Checks): SwarmFile {
@@ -19,9 +20,10 @@ export function readSwarmFile(path: string, assignments: readonly string[], more
   try {
     const changes = [...shippedModule(text, path), ...assignments]
     const swarm = parseSwarmFile(text, path, changes, more)
-    // The stop rule of a ready-made file is meant for training a small model from scratch.
-    const hasOwnEnd = !isFineTune(swarm.run) || !hasReadyMadeEnd(text, path)
-    return hasOwnEnd ? swarm : parseSwarmFile(text, path, ['run.stop=null', ...changes], more)
+    // The stop rule of a ready-made file only stands in for the user's, in a short run from scratch.
+    const isReplaced =
+      (isFineTune(swarm.run) || assignments.some(setsStopRule)) && hasReadyMadeEnd(text, path)
+    return isReplaced ? parseSwarmFile(text, path, ['run.stop=null', ...changes], more) : swarm
   } catch (error) {
     if (looksLikeSwarmFile(path, text)) throw error
     throw noSwarmFile(path, 'is not a swarm file', error)
@@ -39,10 +41,15 @@ function shippedModule(text: string, path: string): readonly string[] {
 /** Also true for a copy of such a file, unless its name or its stop rule was changed. An experiment keeps its own end. */
 function hasReadyMadeEnd(text: string, path: string): boolean {
   const { name, run, sweep } = new SwarmDocument(text, path, []).written
-  const original = typeof name === 'string' ? readyMadePath(name) : null
-  if (original === null || sweep !== undefined) return false
+  return typeof name === 'string' && sweep === undefined && isReadyMadeEnd(name, group(run).stop)
+}
+
+/** Whether there is a ready-made file with this name and this stop rule. */
+export function isReadyMadeEnd(name: string, stop: unknown): boolean {
+  const original = readyMadePath(name)
+  if (original === null) return false
   const { written } = new SwarmDocument(readFileSync(original, 'utf8'), original, [])
-  return isDeepStrictEqual(group(run).stop, group(written.run).stop)
+  return isDeepStrictEqual(stop, group(written.run).stop)
 }
 
 /** Tells a faulty swarm file from a dataset, for which YAML errors would be no help. */

@@ -99,6 +99,12 @@ describe('A run is resumed', () => {
     assert.equal(joined.run, run, joined.stderr)
   })
 
+  it("with a new stop rule in place of a ready-made file's", async () => {
+    await skein('project', `peer solo --name wren --corpus ../${place.text()} --out runs/solo`)
+    const line = 'peer --name wren --resume --out runs/solo --set run.stop.tokens=2.9e9'
+    assert.deepEqual((await skein('project', line, false)).options.swarm?.run.stop, { tokens: 2.9e9 })
+  })
+
   it('with its own stop rule, whatever has become of its swarm file', async () => {
     await found()
     writeFileSync(

@@ -4,6 +4,7 @@ import { loadGenesis } from '../../peer/join/founding.js'
 import { type Resumed, withOriginalConfig } from '../../peer/join/resuming.js'
 import { withStoredFiles } from '../../peer/join/stored-files.js'
 import { runPaths } from '../../peer/store/run-paths.js'
+import { isReadyMadeEnd } from '../../peer/swarm-source.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { namedLimits } from '../../protocol/swarmfile/stop-schema.js'
@@ -35,10 +36,13 @@ export async function withStoredRun(
   )
 }
 
-/** The run's own stop rule as an assignment, so that `--set` changes that rule, whatever the file says now. */
+/**
+ * The run's own stop rule as an assignment, so that `--set` changes that rule, whatever the file says now. The rule of a
+ * ready-made file is cleared instead, as the user's replaces it.
+ */
 export async function storedStopRule(folder: string): Promise<readonly string[]> {
   const genesis = await loadGenesis(runPaths(folder).genesis)
-  return genesis === null
-    ? []
-    : [`run.stop=${JSON.stringify(namedLimits(genesis.stopOfFile ?? genesis.run.stop))}`]
+  if (genesis === null) return []
+  const stop = namedLimits(genesis.stopOfFile ?? genesis.run.stop)
+  return [`run.stop=${JSON.stringify(isReadyMadeEnd(genesis.name, stop) ? {} : stop)}`]
 }

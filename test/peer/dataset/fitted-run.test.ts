@@ -201,6 +201,8 @@ describe('The end of a fine-tune', () => {
 
   it('is the one that the user names', async () => {
     assert.deepEqual(endOf('solo', from, 'run.stop.minutes=10'), { minutes: 10 })
+    assert.deepEqual(endOf('solo', 'run.stop.tokens=2.9e9'), { tokens: 2.9e9 })
+    assert.deepEqual(endOf('trio', 'run.stop.steps=900', 'run.stop.loss=2'), { steps: 900, loss: 2 })
     await withFiles(
       { 'own.yaml': readSwarmText('solo').replace('versions: 24', 'versions: 25') },
       async (folder) => assert.deepEqual(endOf(join(folder, 'own.yaml'), from), { versions: 25 }),
