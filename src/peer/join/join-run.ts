@@ -20,6 +20,8 @@ import {
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+import { resolveModel } from '../../training/model/config.js'
+import { whyNotInTransformers } from '../../training/model/pretrained/gpt-config.js'
 import { findCustomModel } from '../checkpoints/custom-model.js'
 import { warmStartOf } from '../checkpoints/warm-start.js'
 import { corpusReports } from '../dataset/corpus-reports.js'
@@ -112,6 +114,7 @@ export async function foundNewRun(
   const { dataset, run } = isLoop(swarm.run)
     ? { dataset: unknownData, run: withValues(swarm.run, { 'inner.split': null, 'inner.overlap': null }) }
     : await withRunTemplate(swarm.run, load, listener)
+  warnIfNotExportable(run, dataset, reporter)
   const external = isExternal(run) ? await foundExternal(run, options, { reporter, stop }) : undefined
   const start = external?.start ?? (await warmStartOf(run, dataset, listener))
   const steps = options.isStopTyped ? null : external?.program?.hello.steps
@@ -132,6 +135,19 @@ export async function foundNewRun(
     external,
     base: start.frozen && cachedBase(start.frozen),
   }
+}
+
+/** The user should not learn this only after days of training. */
+function warnIfNotExportable(
+  { model }: RunConfig,
+  { tokens }: Dataset,
+  reporter: JoinContext['reporter'],
+): void {
+  const why = model.kind === 'gpt' ? whyNotInTransformers(resolveModel(model, tokens.vocabulary)) : null
+  if (why !== null)
+    reporter.warn(
+      `This model cannot be exported, as ${why}. If other programs are to use it, train one whose run.model.headSize is width / heads.`,
+    )
 }
 
 /** A run that is founded in the folder of a finished one is its next stage. */

@@ -5,17 +5,23 @@ import type { Family } from '../../../protocol/swarmfile/gpt-presets.js'
 import { type ModelConfig, NEO_WINDOW, NORM_EPSILON } from '../config.js'
 import { type PretrainedSizes, size } from './sizes.js'
 
+/** Null if transformers has an architecture for this model. */
+export const whyNotInTransformers = ({ width, heads, headSize }: ModelConfig): string | null =>
+  heads * headSize === width
+    ? null
+    : `its ${heads} heads are ${headSize} wide, but GPT-2 and GPT-Neo divide the model's width of ${width} evenly among their heads`
+
 /** @throws UserError for a model that transformers has no architecture for */
 export function gptJson(model: ModelConfig): Readonly<Record<string, unknown>> {
-  const { family, width, heads, headSize } = model
-  if (heads * headSize !== width)
+  const why = whyNotInTransformers(model)
+  if (why !== null)
     throw new UserError(
       'config',
-      `transformers has no such model: its ${heads} heads are ${headSize} wide, but GPT-2 and GPT-Neo divide the model's width of ${width} evenly among their heads`,
+      `transformers has no such model: ${why}`,
       'use it only with skein, or train one whose run.model.headSize is width / heads',
     )
   return {
-    ...(family === 'gpt2' ? gpt2Json(model) : neoJson(model)),
+    ...(model.family === 'gpt2' ? gpt2Json(model) : neoJson(model)),
     activation_function: activations[0],
     layer_norm_epsilon: NORM_EPSILON,
     tie_word_embeddings: true,
