@@ -7,6 +7,7 @@ import { runSchema } from '../../src/protocol/swarmfile/run-schema.js'
 import { assistant, jsonLines, user } from '../data/chat/marked.js'
 import { chatModel, saveModel } from '../peer/pretrained/model-folder.js'
 import { withOwnCache } from '../support/own-cache.js'
+import { trlStandIn } from './bench/trl-stand-in.js'
 import { Workplace } from './processes.js'
 
 const swarm = `
@@ -86,8 +87,7 @@ describe('A fine-tune on facts, of a model with large weights', () => {
   })
 
   it("is compared with TRL at AdamW's epochs and learning rate", async () => {
-    const standIn = `if (process.argv[3]) require('node:fs').writeFileSync('job.json', process.argv[3])`
-    writeFileSync(join(place.folder, 'trl.cjs'), standIn)
+    writeFileSync(join(place.folder, 'trl.cjs'), trlStandIn)
     const { code, stdout, stderr } = await place.run('bench', 'finetune', ...job, '--python', 'node trl.cjs')
     assert.equal(code, 0, stderr)
     const { passes, rate } = JSON.parse(readFileSync(join(place.folder, 'job.json'), 'utf8'))

@@ -7,15 +7,7 @@ import { assistant, jsonLines, user } from '../../data/chat/marked.js'
 import { chatModel, saveModel } from '../../peer/pretrained/model-folder.js'
 import { withOwnCache } from '../../support/own-cache.js'
 import { Workplace } from '../processes.js'
-
-const standIn = `
-const fs = require('node:fs')
-if (process.argv.length < 4) console.log('2.0, TRL 1')
-else {
-  fs.writeFileSync('job.json', process.argv[3])
-  const { model, out } = JSON.parse(process.argv[3])
-  fs.cpSync(model, out, { recursive: true })
-}`
+import { trlStandIn } from './trl-stand-in.js'
 
 describe('skein bench finetune', () => {
   const place = new Workplace()
@@ -26,7 +18,7 @@ describe('skein bench finetune', () => {
     await saveModel(join(place.folder, 'model'), chatModel)
     const chats = Array.from({ length: 60 }, (_, i) => ({ messages: [user(`Bird ${i}?`), assistant('ooo')] }))
     writeFileSync(join(place.folder, 'chats.jsonl'), jsonLines(...chats))
-    writeFileSync(join(place.folder, 'trl.cjs'), standIn)
+    writeFileSync(join(place.folder, 'trl.cjs'), trlStandIn)
   })
   after(() => place.leave())
 
