@@ -1,7 +1,7 @@
 // Follows the tutorial in an empty folder, with the installed package, the real model and Ollama. Every command runs as
 // printed, and has to give the output that the page shows, apart from its numbers.
 import assert from 'node:assert/strict'
-import { appendFileSync, existsSync, mkdirSync, rmSync } from 'node:fs'
+import { appendFileSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { recordsOfRun } from '../../../src/lab/report/run-records.js'
 import { type RunRecord, recordsOf } from '../../../src/protocol/records.js'
@@ -86,7 +86,6 @@ describe('The tutorial with the published model', function () {
 
   /** Resolves once the second peer has contributed. */
   async function startPair(): Promise<readonly Running[]> {
-    for (const run of [foundersRun, friendsRun]) rmSync(run, { recursive: true, force: true })
     // The two share this machine. If each took all its cores, their threads would spin while they wait for each other.
     const founder = start(`${invite[0]} --threads 1`)
     const [ticket] = /skein1\w+/.exec(await founder.shows(invited[0]))!
@@ -95,10 +94,7 @@ describe('The tutorial with the published model', function () {
     return [founder, friend]
   }
 
-  it('trains with a second peer', startPair)
-
-  it('ends in int8 on two peers, with the same good model', async () => {
-    if (!existsSync(join(mine, 'test.jsonl'))) await assertPrints(example, written)
+  it('trains with a second peer in int8, and both end with the same good model', async () => {
     await Promise.all((await startPair()).map(succeeds))
     const records = (await Promise.all([foundersRun, friendsRun].map(recordsOfRun))).flat()
     const [{ versions }] = recordsOf(records, 'run-finished')
