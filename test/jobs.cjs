@@ -123,9 +123,9 @@ const jobs = {
     installs: ['tools', 'lists', 'wine', 'vulkan', 'tensorflow', 'archive'],
     guards: within('src', 'base/node/ build/ cli/hosts/ cli/supervisor/ training/engine/'),
     lanes: [
-      [suite('alone', 'e2e/arm/')],
+      [suite('alone', 'e2e/arm/hosts')],
       [
-        suite('alone', 'e2e/windows/'),
+        suite('alone', 'e2e/arm/', 'e2e/windows/'),
         suite('alone', 'training/engine/webgpu'),
         suite('alone', 'e2e/reference/tensorflow-'),
       ],
