@@ -128,14 +128,14 @@ export const mutants: readonly Mutant[] = [
   },
   {
     rule: 'entries that contradict the leader are replaced',
-    seed: 16,
+    seed: 554,
     file: 'following/following.js',
     code: 'termAt(replica, index) !== term)',
     instead: 'termAt(replica, index) === null)',
   },
   {
     rule: 'in a new term, only committed entries are sure to match the log of the leader',
-    seed: 237,
+    seed: 331,
     file: 'terms.js',
     code: 'changeReplica(ctx, { matched: replica.ledger.index, waiting: null })',
     instead: '0',
@@ -226,7 +226,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     rule: 'returned data that a round does not take stays free',
-    seed: 2,
+    seed: 3,
     file: 'ledger/apply-entry.js',
     code: 'returned: free.slice(0, -1)',
     instead: 'returned: []',
@@ -346,7 +346,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     rule: "a ticket's last use goes to one machine",
-    seed: 3,
+    seed: 24,
     file: 'leading/membership/redeeming.js',
     code: 'ticketProblem(lead.proposed, applicant) === null && needsUse',
     instead: 'ticketProblem(ctx.state.replica.ledger, applicant) === null && needsUse',
