@@ -1,7 +1,7 @@
 // The main job: `npm start` trains three unequal peers on real text. It is checked from its events alone.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { packageRoot } from '../../../src/base/node/package-root.js'
 import { mean, sum } from '../../../src/base/statistics.js'
@@ -13,12 +13,13 @@ import { succeeds } from '../docs/shell.js'
 const VERSIONS = 12
 /** In nats per byte. An untrained model has 5.55. */
 const HIGHEST_LOSS = 3
+const licenses = '/usr/share/common-licenses'
 
 /** Joins English prose that every Debian system has. @returns its path */
 function writeLicenses(folder: string): string {
   const names = ['Apache-2.0', 'Artistic', 'CC0-1.0', 'GFDL-1.3', 'LGPL-2.1', 'MPL-2.0', 'GPL-3']
   const path = join(folder, 'licenses.txt')
-  writeFileSync(path, Buffer.concat(names.map((name) => readFileSync(`/usr/share/common-licenses/${name}`))))
+  writeFileSync(path, Buffer.concat(names.map((name) => readFileSync(join(licenses, name)))))
   return path
 }
 
@@ -27,7 +28,11 @@ describe('Three unequal peers on real text', () => {
   let records: readonly RunRecord[] = []
   let peers: string[] = []
 
-  before(async () => {
+  before(async function () {
+    if (process.env.SKEIN_MAIN_CORPUS === undefined && !existsSync(licenses)) {
+      console.log('    skipped: set SKEIN_MAIN_CORPUS to a file with at least 100 kB of English text')
+      this.skip()
+    }
     const corpus = process.env.SKEIN_MAIN_CORPUS ?? writeLicenses(place.folder)
     const out = join(place.folder, 'run')
     const args = ['start', '--silent', '--', '--corpus', corpus, '--stop-after', `${VERSIONS}`, '--out', out]
