@@ -7,6 +7,8 @@ import { Labs } from './labs.js'
 import { baseline, flockOn, onBed } from './on-bed.js'
 
 const ROUNDS = 10
+/** A full link would cap the count, and a fast machine fills the usual one. */
+const AMPLE_MBIT = 100
 /** Cheap steps and large contributions, so that one lab nearly fills the link. */
 const busyLink = ['run.model.context=8', 'run.inner.batch=1', 'run.localSteps=30', 'run.adapter.rank=512']
 
@@ -22,7 +24,7 @@ describe('The bytes per round between two labs', () => {
     names: readonly string[],
     aggregate: boolean,
   ): Promise<number> {
-    const labs = new Labs(bed, flock)
+    const labs = new Labs(bed, flock, AMPLE_MBIT)
     await labs.found(flock.text(), ...busyLink, `run.outer.aggregate=${aggregate}`)
     await labs.join(names)
     await Promise.all(names.map((name) => flock.next('contributed', ({ peer }) => peer === name)))

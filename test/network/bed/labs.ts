@@ -27,10 +27,11 @@ export class Labs {
   constructor(
     private readonly bed: Bed,
     private readonly flock: Flock,
+    linkMbit = LINK_MBIT,
   ) {
     for (const [i, lab] of labs.entries()) bed.network(lab, `10.0.${i + 1}`)
     this.#routerPorts = bed.router('router', labs)
-    for (const port of this.#routerPorts) bed.rate(port, LINK_MBIT)
+    for (const port of this.#routerPorts) bed.rate(port, linkMbit)
   }
 
   /** Bytes that the router has forwarded, with packet headers. */
