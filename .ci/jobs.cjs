@@ -45,7 +45,7 @@ const answers = {
 
   /** For the workflow. A timeout only ends a job that hangs. */
   matrix: () => [
-    JSON.stringify(Object.entries(jobs).map(([job, { minutes }]) => ({ job, timeout: 3 * minutes }))),
+    JSON.stringify(Object.entries(jobs).map(([job, { minutes }]) => ({ job, timeout: 6 * minutes }))),
   ],
 }
 

@@ -11,7 +11,7 @@
  *
  * @typedef {object} Job
  * @property {string} checks What it is for.
- * @property {number} minutes Its duration with installations, on two cores of a Xeon at 2 GHz.
+ * @property {number} minutes Its duration with installations, on two cores of an AMD EPYC.
  * @property {string[]} installs Functions of .ci/programs.sh.
  * @property {string[]} guards Beginnings of the paths whose changes call for this job, besides those of its own tests.
  * @property {Suite[][]} lanes The lanes run side by side, and the suites of a lane in turn.
@@ -28,7 +28,7 @@ const jobs = {
   core: {
     checks:
       '`npm test`, ruff and mypy, stored runs, simulations, whole peers, real text and the installed package',
-    minutes: 45,
+    minutes: 11,
     installs: ['tools', 'node', 'transformers', 'archive'],
     guards: [''],
     lanes: [
@@ -43,7 +43,7 @@ const jobs = {
   },
   commands: {
     checks: 'the command line, the library, large models, and the live page and the tab in two browsers',
-    minutes: 25,
+    minutes: 10,
     installs: ['tools', 'browsers', 'node'],
     guards: [...within('src', 'api/ cli/ lab/ peer/ training/engine/ views/ build/ index.ts'), 'peers/'],
     lanes: [
@@ -58,7 +58,7 @@ const jobs = {
   },
   homes: {
     checks: 'peers and browsers behind emulated routers, with and without `--internet`',
-    minutes: 20,
+    minutes: 12,
     installs: ['tools', 'browsers', 'node', 'archive'],
     guards: within(
       'src',
@@ -78,7 +78,7 @@ const jobs = {
   },
   clusters: {
     checks: '`--hosts`, login nodes, Slurm, hierarchical runs, and the bytes between clusters',
-    minutes: 30,
+    minutes: 10,
     installs: ['tools', 'slurm', 'node'],
     guards: [
       ...within('src', 'cli/hosts/ cli/supervisor/ network/ protocol/core/teams/ protocol/core/upper/'),
@@ -96,7 +96,7 @@ const jobs = {
   },
   python: {
     checks: "the engine `torch`, skein's Python package, users' loops, and models of transformers",
-    minutes: 20,
+    minutes: 6,
     installs: ['tools', 'torch', 'transformers'],
     guards: [
       ...within('src', 'training/external/ training/engine/torch/ training/model/ peer/external/'),
@@ -109,7 +109,7 @@ const jobs = {
   },
   exports: {
     checks: 'models, tokenizers, chat templates and scores against transformers, PEFT, llama.cpp and Ollama',
-    minutes: 25,
+    minutes: 10,
     installs: ['tools', 'transformers', 'llama', 'ollama'],
     guards: within(
       'src',
@@ -119,7 +119,7 @@ const jobs = {
   },
   platforms: {
     checks: 'Windows in Wine, Arm in QEMU, and the engines `onnx-webgpu` and `tensorflow`',
-    minutes: 15,
+    minutes: 8,
     installs: ['tools', 'lists', 'wine', 'vulkan', 'tensorflow', 'archive'],
     guards: within('src', 'base/node/ build/ cli/hosts/ cli/supervisor/ training/engine/'),
     lanes: [
@@ -133,7 +133,7 @@ const jobs = {
   },
   manual: {
     checks: 'the commands of the README and the manual, and the tutorial with its published model',
-    minutes: 20,
+    minutes: 14,
     installs: ['tools', 'node', 'torch', 'ollama', 'archive'],
     guards: [
       ...within('src', 'cli/ build/ protocol/recipe/ training/engine/int8/ views/'),
@@ -146,7 +146,7 @@ const jobs = {
   endurance: {
     checks:
       'five machines under everyday faults for 15 minutes, 1,000 simulated peers, and 1,200 more storms',
-    minutes: 20,
+    minutes: 17,
     installs: ['tools', 'node', 'archive'],
     guards: within('src', 'protocol/core/ protocol/recipe/ peer/runtime/ peer/store/ lab/simulator/'),
     lanes: [[suite('alone', 'e2e/endurance/soak')], [onNewestNode('simulated', 'e2e/endurance/')]],
