@@ -119,7 +119,7 @@ const jobs = {
   },
   platforms: {
     checks: 'Windows in Wine, Arm in QEMU, and the engines `onnx-webgpu` and `tensorflow`',
-    minutes: 8,
+    minutes: 7,
     installs: ['tools', 'lists', 'wine', 'vulkan', 'tensorflow', 'archive'],
     guards: within('src', 'base/node/ build/ cli/hosts/ cli/supervisor/ training/engine/'),
     lanes: [
