@@ -5,6 +5,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
 import { nodeFlags } from '../../support/v8-flags.js'
 import { attempt, type NatKind, natRules, run } from './tools.js'
 
@@ -167,6 +168,12 @@ export class Bed {
     const bytes = /Sent (\d+) bytes/.exec(told)?.[1]
     if (bytes === undefined) throw new Error(`tc does not say what ${port} has sent: ${told}`)
     return Number(bytes)
+  }
+
+  /** Resolves once the kernel has finished setting up a new host's link and its IPv6 address, which takes seconds. */
+  async settled({ space, port }: Host): Promise<void> {
+    const isSettled = (text: string) => text.includes('state UP') && !text.includes('tentative')
+    while (!isSettled(this.#inside(space, 'ip', 'address', 'show', 'dev', port))) await setTimeout(100)
   }
 
   /** Unplugs a host's cable. */

@@ -1,5 +1,6 @@
 // Opens a link in a browser on the test bed and trains, until its standard input ends. Usage: `node
 // visitor-process.js BROWSER LINK NAME`.
+import assert from 'node:assert/strict'
 import { chromium, firefox } from 'playwright-core'
 import { chromiumFlags, firefoxUserPrefs, programFor } from '../../views/web/browsers.js'
 
@@ -16,5 +17,11 @@ process.stdin.resume().on('end', async () => {
 const page = await browser.newPage({ ignoreHTTPSErrors: true })
 page.setDefaultTimeout(60_000)
 await page.goto(link)
-await page.getByRole('textbox').fill(name)
+await Promise.race([
+  page.getByRole('textbox').fill(name),
+  page
+    .getByRole('alert')
+    .innerText({ timeout: 0 })
+    .then((text) => assert.fail(`the page says: ${text}`)),
+])
 await page.getByRole('button', { name: 'Train with us' }).click()

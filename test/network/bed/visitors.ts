@@ -43,8 +43,11 @@ export function visitorsOn(bed: () => Bed, flock: () => Flock) {
       browser: BrowserName = 'chromium',
     ): Promise<void> {
       const { link = assert.fail('no link') } = await flock().next('listening', ({ peer }) => peer === of)
+      // Chromium aborts all its requests when an address of its machine changes.
+      await bed().settled(host)
       const visitor = bed().node(host, program('visitor'), [browser, `${site}#${link}`, name])
       visitor.stderr?.on('data', (text) => console.log(`      ${name}: ${text}`))
+      visitor.once('exit', (code) => assert.ok(!code, `the browser of ${name} failed`))
       visitors.push(visitor)
     },
   }
