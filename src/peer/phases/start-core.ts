@@ -145,6 +145,7 @@ export async function startCore(peer: PreparedPeer) {
   mesh.serve((name) => serveFrom(swarms.routes, name))
   // A peer that has voted in the upper swarm does so again, even if it is no longer one of its cluster's voters.
   swarms.start(speed, entered.founds || hasUpperLog)
+  monitor.status.begin()
   const handlers = routingHandlers(swarms.routes)
   inbox.open({
     ...handlers,

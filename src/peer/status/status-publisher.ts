@@ -94,6 +94,11 @@ export class StatusPublisher {
     if (report.type === 'leader' || report.type === 'voters') this.#keepFiles('now')
   }
 
+  /** Writes the first status, as a fast peer may finish a round before the first tick. */
+  begin(): void {
+    this.#keepFiles('now')
+  }
+
   /** The status for another peer. */
   answer(from: PeerId, brief?: BriefRequest): PeerStatus {
     if (brief !== undefined) this.#table.count(this.watched.state(), from, brief.interClusterBytes)
