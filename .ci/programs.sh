@@ -26,6 +26,8 @@ install_tools() { # for the test bed of network namespaces, and the commands tha
 }
 
 install_browsers() { debian chromium firefox-esr; }
+# For torch.compile.
+install_compiler() { debian g++; }
 install_slurm() { debian slurmctld slurmd slurm-client; }
 install_wine() { debian wine wine64; }
 # The newest Node that the project supports.

@@ -97,7 +97,7 @@ const jobs = {
   python: {
     checks: "the engine `torch`, skein's Python package, users' loops, and models of transformers",
     minutes: 6,
-    installs: ['tools', 'torch', 'transformers'],
+    installs: ['tools', 'compiler', 'torch', 'transformers'],
     guards: [
       ...within('src', 'training/external/ training/engine/torch/ training/model/ peer/external/'),
       'peers/pytorch/',

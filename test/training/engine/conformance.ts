@@ -131,6 +131,7 @@ export async function describeEngine(name: Exclude<EngineName, 'auto'>, needsGpu
   if (/^(onnx|torch)/.test(name))
     describe(`The engine ${name} with adapters`, () => trainingAdapters(loaded.make))
   if (name === 'torch') describe('The engine torch in bf16', inBf16)
+  if (name === 'torch') describe('The engine torch with torch.compile', compiled)
   if (name === 'torch') describe('The engine torch with long conversations', () => inSegments(loaded.make))
 }
 
@@ -158,7 +159,45 @@ function trainingAdapters(load: () => Promise<MakeEngine>): void {
   })
 }
 
+function compiled(): void {
+  const given = process.env
+  after(() => {
+    process.env = given
+  })
+
+  it('takes the same twenty steps', async () => {
+    process.env = { ...given, SKEIN_TORCH_COMPILE: '1' }
+    const make = await openTorch({ device: null, threads: 1, gpuOnly: false })
+    try {
+      const [actual, expected] = [await observe(await make(gpt(config), options)), await reference()]
+      for (const [step, loss] of actual.losses.entries())
+        assert.ok(relative(loss, expected.losses[step]) < 1e-4)
+    } finally {
+      make.discard?.()
+    }
+  })
+}
+
 function inBf16(): void {
+  it('takes the steps of Muon with a padded vocabulary, close to those in float32', async () => {
+    const model = llama(resolveLlama({ preset: 'nano', context: 8 }, 100))
+    const tokens = Int32Array.from({ length: 8 * 9 }, (_, i) => (i * i) % 100)
+    const lossesIn = async (precision: string) => {
+      const env = { ...process.env, SKEIN_TORCH_PRECISION: precision }
+      const make = await openTorch({ device: null, threads: 1, gpuOnly: false }, env)
+      const zeros = () => new Float32Array(model.layout.size)
+      const engine = await make(model, { ...options, method: 'muon' })
+      const session = engine.train(model.initial(1), { m: zeros(), v: zeros(), updates: 0 })
+      const losses: number[] = []
+      for (let step = 0; step < 20; step++) losses.push((await session.step(tokens, 0.01)).loss)
+      make.discard?.()
+      return losses
+    }
+    const [actual, expected] = [await lossesIn('bf16'), await lossesIn('fp32')]
+    assert.ok(expected[19] < expected[0] / 2)
+    for (const [step, loss] of actual.entries()) assert.ok(relative(loss, expected[step]) < 2e-2, `${loss}`)
+  })
+
   it('passes the self-check, and takes twenty steps close to those in float32, but not the same', async () => {
     const env = { ...process.env, SKEIN_TORCH_PRECISION: 'bf16' }
     const make = await openTorch({ device: null, threads: 1, gpuOnly: false }, env)

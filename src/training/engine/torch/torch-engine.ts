@@ -118,6 +118,7 @@ export function describeModel(model: Model, options: InnerOptions, bf16 = false)
       recomputes,
       adapters: base && describeAdapters(base, decoder),
       bf16,
+      compiles: process.env.SKEIN_TORCH_COMPILE === '1',
       headTokens: headTokens(vocabulary),
     },
     base: base && { ...describeBase(base), bf16 },

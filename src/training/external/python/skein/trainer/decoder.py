@@ -4,7 +4,9 @@ Weights are [in, out]. Shapes: B sequences, n tokens, D residual width.
 src/training/engine/torch/footprint.ts counts the tensors that a block keeps for the backward pass.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from copy import copy
+from functools import cache
 
 import torch
 import torch.nn.functional as F
@@ -74,8 +76,15 @@ class Decoder(LanguageModel):
         for layer in range(self.layers):
             given = f"block.{layer}", x, turns, masks[layer % len(masks)], text
             is_twice = self.recomputes and torch.is_grad_enabled()
-            x = checkpoint(self.block, *given, use_reentrant=False) if is_twice else self.block(*given)
+            block = self.compiled_block if self.compiles and torch.is_grad_enabled() else self.block
+            x = checkpoint(block, *given, use_reentrant=False) if is_twice else block(*given)
         return self.norm("norm", x)
+
+    def compiled_block(self, name: str, x: Tensor, turns: list[Tensor], masks: Masks, _: object) -> Tensor:
+        """Gives the weights of every block the same names, so that one compiled function serves them all."""
+        alike = copy(self)
+        alike.p = {key.removeprefix(name): value for key, value in self.p.items() if key.startswith(f"{name}.")}
+        return compiled(Decoder.block)(alike, "", x, turns, masks, None)
 
     def block(self, name: str, x: Tensor, turns: list[Tensor], masks: Masks, text: KeyValueCache | None) -> Tensor:
         x = x + self.attend(f"{name}.attention", x, turns, masks, text)
@@ -149,6 +158,11 @@ class Decoder(LanguageModel):
         self.text.cut(at)
         logits = self.logits(self.decode(tokens[None], places, masks, self.text)[0])
         return logits, self.base.mean_embedding(logits)
+
+
+@cache
+def compiled(function: Callable[..., Tensor]) -> Callable[..., Tensor]:
+    return torch.compile(function)
 
 
 def apply_rope(x: Tensor, cos: Tensor, sin: Tensor) -> Tensor:

@@ -1,7 +1,8 @@
 """The head and the loss of a language model whose parameters and base have skein's layout."""
 
+import math
 from abc import ABC, abstractmethod
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 import torch
@@ -29,6 +30,28 @@ class Part:
     batch: PackedBatch | None
 
 
+class NarrowHead:
+    """A trained head in bfloat16, which is cast once for all blocks of tokens.
+
+    The fast products of a GPU need sizes that are multiples of a power of two, unlike GPT-2's 50,257 tokens. So the
+    vocabulary is padded with tokens that have no probability.
+    """
+
+    def __init__(self, weight: Tensor, dtype: torch.dtype) -> None:
+        self.weight, padding = weight, -len(weight) % 64
+        self.padded = F.pad(weight.detach().to(dtype), (0, 0, 0, padding)).requires_grad_()
+        self.bias = F.pad(self.padded.new_zeros(len(weight)), (0, padding), value=-math.inf)
+
+    def logits(self, x: Tensor) -> Tensor:
+        return F.linear(x.to(self.padded.dtype), self.padded, self.bias)
+
+    def pass_on_gradient(self) -> None:
+        """Call this after each block, so that the gradients are added up in float32."""
+        assert self.weight.grad is not None and self.padded.grad is not None
+        self.weight.grad += self.padded.grad[: len(self.weight)]
+        self.padded.grad = None
+
+
 class LanguageModel(ABC):
     def __init__(self, sizes: Message, parameters: Parameters, base: Base | None) -> None:
         self.p = parameters if base is None else {**parameters, **base.others}
@@ -38,6 +61,9 @@ class LanguageModel(ABC):
         self.context, self.head_tokens = sizes["context"], sizes["headTokens"]
         # Norms and the residual stream stay in float32.
         self.dtype = torch.bfloat16 if sizes.get("bf16") else torch.float32
+        # With adapters or conversations, the shapes change from step to step, and each would be compiled anew.
+        self.compiles = bool(sizes.get("compiles")) and base is None and sizes["slots"] is None
+        self.loss_of: Callable[[Tensor, Tensor], Tensor] = torch.compile(summed_loss) if self.compiles else summed_loss
 
     @abstractmethod
     def read(self, tokens: Tensor) -> Tensor:
@@ -58,7 +84,11 @@ class LanguageModel(ABC):
     def logits(self, x: Tensor) -> Tensor:
         if self.base:
             return self.base.logits(x.to(self.dtype))
-        return x.to(self.dtype) @ self.p.get("embedding.head", self.p["embedding.tokens"]).to(self.dtype).T
+        return x.to(self.dtype) @ self.head.to(self.dtype).T
+
+    @property
+    def head(self) -> Tensor:
+        return self.p.get("embedding.head", self.p["embedding.tokens"])
 
     def parts(self, rows: Tensor) -> Iterator[Part]:
         """A part is computed only when it is needed, so its backward pass can free memory for the next."""
@@ -84,12 +114,17 @@ class LanguageModel(ABC):
         total = torch.zeros((), device=self.device)
         for part in self.parts(rows):
             gradients = []
+            head = NarrowHead(self.head, self.dtype) if self.base is None and self.dtype != torch.float32 else None
             for block, wanted in self.blocks(part):
-                loss = summed_loss(self.logits(block.requires_grad_()), wanted)
+                block.requires_grad_()
+                loss = self.loss_of(head.logits(block) if head else self.logits(block), wanted)
                 (loss * weight).backward()
+                if head:
+                    head.pass_on_gradient()
                 total += loss.detach()
                 assert block.grad is not None
                 gradients.append(block.grad)
+            del head
             if len(part.replayed) > 0:
                 gradients.append(self.replay_gradient(part, weight))
             part.x.backward(concatenated(gradients, 0))

@@ -13,15 +13,15 @@ def normalized(x: Tensor) -> Tensor:
     return torch.div(x, torch.linalg.matrix_norm(x, keepdim=True).clamp(min=1e-7))
 
 
-def orthogonalized(x: Tensor) -> Tensor:
-    """Five Newton-Schulz steps: src/training/model/newton-schulz.ts, unscaled."""
+def orthogonalized(x: Tensor, dtype: torch.dtype = torch.float32) -> Tensor:
+    """Five Newton-Schulz steps: src/training/model/newton-schulz.ts, unscaled. They are stable in bfloat16."""
     if x.shape[1] > x.shape[2]:
-        return orthogonalized(x.mT).mT
-    x = normalized(x)
+        return orthogonalized(x.mT, dtype).mT
+    x = normalized(x).to(dtype)
     for _ in range(5):
         gram = x @ x.mT
         x = torch.baddbmm(x, torch.baddbmm(gram, gram, gram, beta=-4.775, alpha=2.0315), x, beta=3.4445)
-    return x
+    return x.float()
 
 
 def whitened(momentum: Tensor, sketch: Tensor) -> tuple[Tensor, Tensor]:

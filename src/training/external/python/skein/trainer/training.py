@@ -65,6 +65,8 @@ class Training:
         inside = slice(part["first"], part["end"])
         self.gradient[inside].lerp_(self.m[inside], o["beta1"])
         views = [self.model.tensors(flat) for flat in (self.theta, self.gradient, self.v)]
+        # The matrices of adapters are so thin that float32 costs nothing.
+        dtype = torch.bfloat16 if self.model.sizes.get("bf16") and not part["whitened"] else torch.float32
         groups: dict[tuple[str, int, bool], list[tuple[Tensor, ...]]] = {}
         for tensor in part["tensors"]:
             name = tensor["name"]
@@ -78,4 +80,4 @@ class Training:
                 stack, next_sketches = whitened(stack, torch.stack(sketches))
                 torch._foreach_copy_(sketches, next_sketches.unbind())
                 rate *= WHITENED_RATE
-            torch._foreach_sub_(weights, orthogonalized(stack).unbind(), alpha=rate)
+            torch._foreach_sub_(weights, orthogonalized(stack, dtype).unbind(), alpha=rate)
