@@ -13,6 +13,7 @@ export const stream = {
   replay: 9,
   promptDropout: 10,
   validation: 11,
+  sections: 12,
 } as const
 
 /** Two unrelated starting values, for the two words of a 64-bit hash. */

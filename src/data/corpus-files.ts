@@ -4,6 +4,7 @@ import { readdir, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, extname, join, relative } from 'node:path'
 import { escapePath, globSync, isDynamicPattern } from 'tinyglobby'
 import { contentName } from '../base/node/content-name.js'
+import { sum } from '../base/statistics.js'
 import type { UserError } from '../base/user-error.js'
 import type { LeftOut } from '../protocol/ports/corpus-summary.js'
 import type { ChosenSplits, SplitRequest } from './choose-splits.js'
@@ -62,7 +63,7 @@ export const notFileOrFolder = (corpus: string): Error =>
 async function matchingFiles(pattern: string, wanted: Wanted): Promise<CorpusFiles> {
   const paths = placesOf(pattern)
   if (paths.length === 0) throw dataError(`no file matches ${pattern}`, `check the pattern${whereNamed}`)
-  return divided(pattern, await readable(paths, [], wanted), literalPartOf(patternOf(pattern)), wanted)
+  return divided(pattern, await readable(paths, [], wanted), rootOf(pattern), wanted)
 }
 
 /** Local paths that match: a file, a folder, the matches of a pattern, or none. */
@@ -155,13 +156,32 @@ async function examineFile(given: string | DataFile, wanted: Wanted): Promise<Da
   }
 }
 
+/** Token files are read if they outweigh the text beside them this many times, which is then only scripts and notes. */
+const leastIdsPerText = 10
+
+/** Keeps either the files with text or those with token ids. */
+function ofOneKind({ texts: files, leftOut }: Examined): Examined {
+  const [ids, texts] = [true, false].map((is) => files.filter(({ form }) => (form?.kind === 'ids') === is))
+  const [idBytes, textBytes] = [ids, texts].map((some) => sum(some.map(({ bytes }) => bytes)))
+  const [kept, others, why] =
+    idBytes > leastIdsPerText * textBytes
+      ? [ids, texts, 'the token files beside it are read']
+      : [texts, ids, 'it is a binary file']
+  return { texts: kept, leftOut: [...leftOut, ...others.map((file) => asLeftOut({ file, why }))] }
+}
+
+/** The file or folder to which the paths of a corpus's files are relative. */
+export const rootOf = (corpus: string): string =>
+  isPattern(corpus) ? literalPartOf(patternOf(corpus)) : corpus
+
 /** @param folder below which folder names count when telling training files from held-out ones */
 async function divided(
   corpus: string,
-  { texts, leftOut }: Examined,
+  found: Examined,
   folder: string,
   { splits }: Wanted,
 ): Promise<CorpusFiles> {
+  const { texts, leftOut } = ofOneKind(found)
   if (texts.length === 0) throw noTextIn(corpus, leftOut)
   const described = texts.filter(({ name }) => !isDescription(name))
   const data = described.length > 0 ? described : texts

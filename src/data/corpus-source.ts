@@ -1,17 +1,20 @@
 // Finds the files of a corpus, on this machine or on Hugging Face, without reading them yet.
 
+import { existsSync } from 'node:fs'
 import type { CorpusSummary, LeftOut } from '../protocol/ports/corpus-summary.js'
 import { type DataLayout, splitKeys } from '../protocol/swarmfile/data-layout.js'
+import { isMixture } from '../protocol/swarmfile/mixture.js'
 import { chatmlFor } from './chat/chatml.js'
 import type { SplitRequest, Splits } from './choose-splits.js'
 import { corpusFiles } from './corpus-files.js'
 import { CorpusStats } from './corpus-stats.js'
-import { MissingColumn } from './data-error.js'
+import { dataError, MissingColumn } from './data-error.js'
 import type { DataFile } from './data-file.js'
 import { usualColumn } from './formats/columns.js'
 import type { DocumentStream } from './formats/document.js'
 import { documentsOf, dropsNoise, type Reading } from './formats/documents.js'
 import { namedPair } from './formats/pairs.js'
+import { isTokenFileName } from './formats/token-files.js'
 import type { HubDataset, HubListener } from './hub/hub.js'
 import { hubReference, isHubReference } from './hub/reference.js'
 import type { LegacyRequest } from './hub/splits.js'
@@ -25,6 +28,8 @@ export interface CorpusSource extends Splits<DataFile> {
   readonly revision: string | null
   readonly leftOut: readonly LeftOut[]
   readonly rules: ReaderVersion
+  /** Set if the files hold token ids: the column of Parquet files, or `raw`. */
+  readonly ids?: string
   /** Reads the documents of one of its files. */
   readonly documents: (file: DataFile, reading: Reading) => DocumentStream
 }
@@ -49,6 +54,8 @@ export interface NamedCorpus
   /** The share to hold out; with 0, a run opens no validation file. */
   readonly heldOut?: number
   readonly template?: string
+  /** Set if the corpus may be streamed, which files of token ids have to be. */
+  readonly mayStream?: boolean
 }
 
 /**
@@ -56,46 +63,63 @@ export interface NamedCorpus
  * @throws UserError if there is no such corpus
  */
 export async function corpusSource(
-  { corpus, isForTokenizer, ...layout }: NamedCorpus,
+  { corpus, isForTokenizer, mayStream, ...layout }: NamedCorpus,
   listener: HubListener,
   rules: ReaderVersion = currentReaderVersion,
   tokenizer?: Tokenizer,
 ): Promise<CorpusSource> {
+  if (isMixture(corpus) && !existsSync(corpus))
+    throw dataError(`${corpus} is a mixture of sources, which only a run can read`, 'name one of its sources')
   if (!readerOf(rules).decodesFiles) return legacySource(corpus, listener)
-  const pair = namedPair(layout)
-  const column = pair?.answerColumn ?? layout.column ?? usualColumn
-  const { speaker, noise } = layout
+  const column = namedPair(layout)?.answerColumn ?? layout.column ?? usualColumn
   const splits = splitRequest(layout, rules)
   const wanted = {
     splits,
     column,
     documents: readerOf(rules).readsDocuments,
-    drawings: dropsNoise({ rules, noise }),
-    hasSpeaker: speaker !== undefined,
+    drawings: dropsNoise({ rules, noise: layout.noise }),
+    hasSpeaker: layout.speaker !== undefined,
+    ids: mayStream,
   }
   const files = isHubReference(corpus)
     ? await hubDataset(corpus, listener, splits)
     : { ...(await corpusFiles(corpus, wanted)), revision: null }
-  const usual = tokenizer && readerOf(rules).usesSpecialTokens ? chatmlFor(tokenizer) : undefined
-  const source: CorpusSource = {
+  const source = {
     ...files,
     rules,
-    documents: (file, reading) =>
-      documentsOf(file, {
-        ...reading,
-        template: reading.template ?? usual,
-        checksExport: reading.template !== undefined && !layout.isForEvaluation,
-        rules,
-        tokenizer,
-        pair,
-        speaker,
-        noise,
-        isForTokenizer,
-      }),
+    documents: documentReader({ ...layout, isForTokenizer }, rules, tokenizer),
   }
+  const ids = mayStream ? await idsIn(files.train[0], layout.column) : null
+  if (ids !== null) return { ...source, ids }
   const isRequired = layout.validationSplit !== undefined || layout.isForEvaluation
   if (splits === null || isRequired || (layout.heldOut === 0 && !isForTokenizer)) return source
   return withoutUnlabelled(source, { column: layout.column ?? usualColumn, template: layout.template })
+}
+
+/** Reads the documents of files in the way that a run's configuration asks for. */
+export function documentReader(
+  layout: Omit<NamedCorpus, 'corpus'>,
+  rules: ReaderVersion,
+  tokenizer?: Tokenizer,
+): CorpusSource['documents'] {
+  const { speaker, noise, isForTokenizer, isForEvaluation } = layout
+  const pair = namedPair(layout)
+  const usual = tokenizer && readerOf(rules).usesSpecialTokens ? chatmlFor(tokenizer) : undefined
+  return (file, reading) =>
+    documentsOf(file, {
+      ...reading,
+      template: reading.template ?? usual,
+      checksExport: reading.template !== undefined && !isForEvaluation,
+      ...{ rules, tokenizer, pair, speaker, noise, isForTokenizer },
+    })
+}
+
+/** Where a dataset's first file has token ids; null if it has none. */
+async function idsIn(file: DataFile, column: string | undefined): Promise<string | null> {
+  if (file.form === undefined ? isTokenFileName(file.name) : file.form.kind === 'ids') return 'raw'
+  if (file.form?.kind !== 'parquet' && !/\.parquet$/i.test(file.name)) return null
+  // Damage is reported when the file is read.
+  return (await import('./formats/parquet.js')).idColumnOf(file, column).catch(() => null)
 }
 
 /** The splits to read. Null for training in a run that predates named splits, unless a site names its own. */

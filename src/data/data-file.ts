@@ -31,7 +31,7 @@ export type DocumentKind = 'pdf' | 'docx' | 'xlsx' | 'epub' | 'rtf' | 'mail' | '
 
 /** The format of a file. */
 export type FileFormat = { readonly messenger?: Messenger } & (
-  | { readonly kind: 'text' | 'html' | 'parquet' | 'arrow' }
+  | { readonly kind: 'text' | 'html' | 'parquet' | 'arrow' | 'ids' }
   /** JSON: one record per line, one list of records, or records that span several lines. */
   | { readonly kind: 'json-lines' | 'json-list' | 'json-values' }
   | TableDialect
@@ -58,6 +58,10 @@ export interface DataFile {
   readonly sheet?: string
   /** Reads all bytes from `start` up to `end`, which must not exceed the size. @throws UserError */
   read(start: number, end: number): Promise<Uint8Array>
+  /** For a file on the hub: reads like `read`, but downloads only these bytes and does not keep them. */
+  readonly fetch?: DataFile['read']
+  /** Gives its decompressed bytes, if they are not to be read from front to back as usual. */
+  readonly stream?: () => AsyncGenerator<Uint8Array, void, undefined>
   /** Whether the file has changed since it was opened; for local files only. */
   readonly since?: () => FileChange
 }

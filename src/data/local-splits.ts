@@ -16,6 +16,7 @@ const recordFormats: readonly FileFormat['kind'][] = [
   'json-values',
   'table',
   'xlsx',
+  'ids',
 ]
 const rankOf = ({ form }: DataFile): number => recordFormats.indexOf(form?.kind ?? 'text')
 

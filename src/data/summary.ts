@@ -69,16 +69,24 @@ export function summarize(corpus: Corpus, tokenizer: Tokenizer, split: Split, fi
   }
 }
 
-/** Summarises a corpus that is read by shards, judging by its validation set. */
+interface PartFacts {
+  readonly source: string
+  readonly found: CorpusStats
+  readonly bytes: number
+  /** Tokens to show; by default the first of the validation set. */
+  readonly example?: TokenArray
+}
+
+/** Summarises a corpus that is not read as a whole, judging by the part that was. */
 export function summarizePart(
-  { source, found, bytes }: { readonly source: string; readonly found: CorpusStats; readonly bytes: number },
+  { source, found, bytes, example: shown }: PartFacts,
   tokenizer: Tokenizer,
   split: Split,
   files: Files,
 ): CorpusSummary {
   const heldOut = openTokens(split.heldOut)
   const unknown = unknownIn(heldOut, tokenizer)
-  const example = exampleText(tokenizer, heldOut.subarray(0, exampleTokens))
+  const example = exampleText(tokenizer, shown ?? heldOut.subarray(0, exampleTokens))
   const facts = factsOf(found, split, unknown, heldOut)
   return {
     source,

@@ -6,6 +6,7 @@ import { isLoop } from '../protocol/swarmfile/external.js'
 import { onCpuWarning } from '../training/engine/names.js'
 import { preparingEngine, withNotices } from './notices.js'
 import type { ReplicaStatesParts } from './replica-states.js'
+import { durationNotice } from './start-notices.js'
 
 type Preparing = Pick<ReplicaStatesParts, 'options' | 'reporter' | 'entered'>
 
@@ -28,6 +29,10 @@ export async function calibrate(
   }
   if (idleGpu !== undefined) reporter.warn(onCpuWarning(`${idleGpu.engine}: ${idleGpu.why}`, idleGpu.remedy))
   if (advice !== undefined) reporter.warn(advice)
+  const tooLong = entered.founds
+    ? durationNotice(entered.effectiveGenesis, entered.dataset, trainer.info)
+    : null
+  if (tooLong !== null) reporter.warn(tooLong)
   // Speed does not depend on the parameters. A custom model gets its real ones, because this also checks
   // that they are usable.
   const initial = config.model.kind === 'own' ? trainer.initial() : undefined

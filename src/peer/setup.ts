@@ -119,7 +119,7 @@ export function microBatchLimit(
 
 /** @param base the path of the frozen weights, if the run has adapters */
 export function trainerSetup(
-  { run, allowsInt8 }: Pick<Genesis, 'run' | 'allowsInt8'>,
+  { run, allowsInt8, reading }: Pick<Genesis, 'run' | 'allowsInt8' | 'reading'>,
   dataset: Pick<Dataset, 'tokens'>,
   figures: RunFigures,
   options: Pick<
@@ -135,7 +135,10 @@ export function trainerSetup(
     ...(allowsInt8 && options.int8 !== 'off' && { int8: true }),
     inner: run.inner,
     seed: run.seed,
-    tokens: dataset.tokens,
+    tokens:
+      reading === undefined
+        ? dataset.tokens
+        : { ...dataset.tokens, skipped: reading.map(({ tokens }) => tokens) },
     shards: run.data.shards,
     scheduleSteps: figures.scheduleSteps,
     engine: options.engine,
@@ -189,7 +192,7 @@ export const withTicketLimits = (genesis: Genesis, passage: InvitationUsed | nul
   passage?.limits?.role === 'worker' ? withoutTrainingApart(genesis) : genesis
 
 export function peerSetup(
-  { run, data, clusters, founder, warmStart, continues }: Genesis,
+  { run, data, clusters, founder, warmStart, continues, priorTokens }: Genesis,
   rules: StopRules,
   figures: RunFigures,
   options: PeerOptions,
@@ -223,6 +226,8 @@ export function peerSetup(
     newData: newData && (data.packing === undefined ? 'text' : 'answers'),
     parameters: figures.model.layout.size,
     isWarm: warmStart !== undefined,
+    ...(priorTokens && { priorSteps: priorTokens / tokensPerStep }),
+    ...(data.stream && { isStreamed: true }),
     examples: examplesOf({ run, data }, figures),
     ...(usesLastVersion({ run, data, continues }) && { isLastResult: true }),
     held,
@@ -271,6 +276,7 @@ export function holderSetup(setup: PeerSetup, hierarchy: HierarchyConfig): PeerS
     shardSizes: noData,
     scheduleSteps: noData,
     isUpper: true,
+    isStreamed: false,
   }
 }
 

@@ -217,8 +217,19 @@ export class SwarmMemberships {
     const { account, fail, workerFiles } = common
     const ensureShard = async (shard: number) =>
       entered.dataset.ensureShard?.(shard, () => replicasKnownTo(this.driver.state))
+    const { stream } = entered.dataset
+    stream?.useReplicas(() => replicasKnownTo(this.driver.state))
     const encode = (uncoded: EncodeRequest) => encodeGradient(uncoded, realWorld)
-    const shared = { trainer, encode, time: account, world: realWorld, dispatch, fail, ensureShard }
+    const shared = {
+      trainer,
+      encode,
+      time: account,
+      world: realWorld,
+      dispatch,
+      fail,
+      ensureShard,
+      feed: stream?.feed,
+    }
     const rounds = new Rounds({
       ...shared,
       records: workerFiles,

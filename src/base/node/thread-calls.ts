@@ -71,7 +71,7 @@ export class ServiceThread<Service, Progress = object> {
     } = options
     this.#isNative = isNative
     // Native libraries would not see variables that the thread sets in a copy of the environment.
-    this.#worker = new Worker(program, { ...forWorker, env: isNative ? SHARE_ENV : undefined })
+    this.#worker = new Worker(program, { ...forWorker, env: isNative ? SHARE_ENV : process.env })
     this.#worker.on('message', (message: Answer | Report) => {
       if ('notice' in message) return onNotice?.(message.notice)
       if ('progress' in message) return this.#pending[0]?.onProgress?.(message.progress)
@@ -130,6 +130,11 @@ export class ServiceThread<Service, Progress = object> {
     })
   }
 
+  /** Sends a message that the thread receives at once, even during a call. */
+  notify(notice: unknown): void {
+    if (this.#ended === null) this.#worker.postMessage({ notice })
+  }
+
   /** Rejects pending and later calls with `reason`, and resolves once the thread has ended. */
   async close(reason = new Error('the thread was closed')): Promise<void> {
     this.#end(reason)
@@ -153,11 +158,13 @@ export class ServiceThread<Service, Progress = object> {
  * The thread's side. A typed array that is a result, or a field of one, is handed over to the caller.
  *
  * @param idle called after each result, for work that nobody should wait for
+ * @param onNotice receives what the caller sends with `notify`
  */
 export function serve<Service extends object>(
   port: MessagePort | null,
   opening: Service | Promise<Service>,
   idle: (service: Service) => void = () => {},
+  onNotice: (notice: unknown) => void = () => {},
 ): void {
   if (port === null) throw new Error('This program has to run in a worker thread.')
   const answer = async ({ method, args }: Call): Promise<void> => {
@@ -173,7 +180,8 @@ export function serve<Service extends object>(
   }
   // If the service cannot be opened, every call says why.
   let previous: Promise<unknown> = Promise.resolve(opening).catch(() => {})
-  port.on('message', (call: Call | typeof CLOSE) => {
+  port.on('message', (call: Call | typeof CLOSE | { readonly notice: unknown }) => {
+    if (call !== CLOSE && 'notice' in call) return onNotice(call.notice)
     // In a worker, `exit` ends only the thread.
     previous = previous.then(() => (call === CLOSE ? process.exit() : answer(call)))
   })

@@ -99,7 +99,9 @@ export function addData(program: Command, { io }: CommandContext): void {
             reading: progress,
             tokenizing: (share) => progress(share, `tokenizing ${corpus}`),
           }
-          return ofArgument(() => loadDataset(run, corpus, listener, { texts, packing: 'none' }))
+          return ofArgument(() =>
+            loadDataset(run, corpus, listener, { texts, packing: 'none', mayStream: true }),
+          )
         })
         if (options.tokens !== undefined) shown = exampleTokens(dataset, options.tokens)
       } finally {

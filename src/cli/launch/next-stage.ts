@@ -48,6 +48,10 @@ async function hasNewData(
   if (!isOwnCorpus(corpus))
     return options.corpus !== undefined && (withoutRevision(corpus) !== data.corpus || hasOtherSplits)
   if (!isLocalCorpus(corpus)) return false
+  if (genesis.data.stream !== undefined) {
+    const { hasStoredSources } = await import('../../peer/dataset/stream/known-stream.js')
+    return hasOtherSplits || !(await hasStoredSources(runPaths(folder), corpus))
+  }
   const { loadDataset, readerVersionOf } = await import('../../peer/dataset/dataset.js')
   const tokenizer = data.tokenizer === ownFile ? runPaths(folder).tokenizer : data.tokenizer
   const model = { ...genesis.run.model, ...(genesis.run.model.module && { module: runPaths(folder).model }) }

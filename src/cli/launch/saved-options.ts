@@ -13,6 +13,7 @@ import {
   splitKeys,
   withoutLayout,
 } from '../../protocol/swarmfile/data-layout.js'
+import { mapSources } from '../../protocol/swarmfile/mixture.js'
 
 /** A swarm file and options, with absolute paths. */
 export interface SavedOptions {
@@ -111,7 +112,8 @@ export function saveOptions(path: string, options: object, file?: SavedSwarmFile
   const given: SavedOptions = {
     file: file?.original,
     folder: resolve(dirname(path)),
-    ...(written !== ownFile && isOwnCorpus(written) && { text: { written, path: resolve(written) } }),
+    ...(written !== ownFile &&
+      isOwnCorpus(written) && { text: { written, path: mapSources(written, absolute) } }),
     options: Object.fromEntries(placed),
   }
   if (!existsSync(dirname(path))) mkdirSync(dirname(path), { recursive: true })
@@ -119,6 +121,9 @@ export function saveOptions(path: string, options: object, file?: SavedSwarmFile
   replaceFile(path, JSON.stringify(given, null, 2))
 }
 
-/** Makes paths absolute; `builtin` and URLs of datasets stay as they are. */
+/** Makes a path absolute; `builtin` and URLs of datasets stay as they are. */
+const absolute = (path: string): string =>
+  path === 'builtin' || /^\w+:\/\//.test(path) ? path : resolve(path)
+
 const fromAnywhere = (value: unknown): unknown =>
-  typeof value !== 'string' || value === 'builtin' || /^\w+:\/\//.test(value) ? value : resolve(value)
+  typeof value === 'string' ? mapSources(value, absolute) : value

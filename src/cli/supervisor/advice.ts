@@ -29,6 +29,7 @@ export function adviceOn(record: EventRecord, context: AdviceContext): string | 
   if (isLocal && record.peer !== record.member) return null
   const name = clean(record.member)
   if (!record.paused) return `${name} continues`
+  if (record.forData) return `${name} takes no rounds until its data arrives`
   return `${name} is paused${isLocal ? `; to train again: ${commandLine(['continue', folder])}` : ''}`
 }
 

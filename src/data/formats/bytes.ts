@@ -31,14 +31,17 @@ export function compressionOf(head: Uint8Array): Packing | null {
  *
  * @throws UserError if its compressed data is damaged
  */
-export async function* openBytes(file: DataFile): ByteStream {
-  const pieces = piecesOf(file)
+export const openBytes = (file: DataFile): ByteStream =>
+  file.stream?.() ?? decompressed(file.name, piecesOf(file))
+
+/** Passes on the bytes of a file, decompressed if they are compressed. */
+export async function* decompressed(name: string, pieces: ByteStream, chunkSize = pieceBytes): ByteStream {
   const first = await pieces.next()
   if (first.done === true) return
   const all = continued(first.value, pieces)
   const packing = compressionOf(first.value)
   if (packing === null) yield* all
-  else yield* packing === 'gzip' ? gunzipped(file.name, all) : unpackedZstd(file.name, all)
+  else yield* packing === 'gzip' ? gunzipped(name, all, chunkSize) : unpackedZstd(name, all)
 }
 
 export async function* streamOf(bytes: Uint8Array): ByteStream {
@@ -56,10 +59,10 @@ async function* piecesOf({ bytes, read }: DataFile): ByteStream {
     yield await read(start, Math.min(bytes, start + pieceBytes))
 }
 
-async function* gunzipped(name: string, bytes: ByteStream): ByteStream {
+async function* gunzipped(name: string, bytes: ByteStream, chunkSize: number): ByteStream {
   const packed = Readable.from(bytes, { objectMode: false })
   // The error surfaces where the result is read; the callback keeps it from being thrown a second time.
-  const unpacked = pipeline(packed, createGunzip({ chunkSize: pieceBytes }), () => {})
+  const unpacked = pipeline(packed, createGunzip({ chunkSize }), () => {})
   try {
     yield* unpacked
   } catch (error) {

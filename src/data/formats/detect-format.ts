@@ -9,11 +9,14 @@ import { type Refusal, refusalOf } from './binary-formats.js'
 import { compressionOf, decompressedName, openBytes } from './bytes.js'
 import { messengerOf } from './messengers.js'
 import { isUnclosed } from './nesting.js'
+import { isTokenFileName } from './token-files.js'
 
 /** The kinds of local files to recognise, beyond those that all reader versions know. */
 export interface Known {
   readonly documents?: boolean
   readonly drawings?: boolean
+  /** Files of token ids, which only a streamed dataset can have. */
+  readonly ids?: boolean
 }
 
 /** Enough to tell formats apart. */
@@ -46,6 +49,12 @@ export async function detectFormat(
     (known.documents && documentFormat(name, raw)) ||
     (known.drawings && drawingOf(name, raw)) ||
     refusalOf(head)
+  // Small ids look like text in UTF-16.
+  const isRaw =
+    other === null
+      ? head.includes(0) && byteOrderMarkOf(head).length === 0
+      : 'what' in other && other.what === 'a binary file'
+  if (known.ids && isTokenFileName(file.name) && isRaw) return { kind: 'ids' }
   if (other !== null) return other
   const text = textOf(head)
   const messenger = messengerOf(text)

@@ -53,6 +53,7 @@ const names: Readonly<Record<FileFormat['kind'], string>> = {
   table: 'CSV',
   parquet: 'Parquet',
   arrow: 'Arrow',
+  ids: 'token ids',
   pdf: 'PDF',
   docx: 'Word',
   xlsx: 'Excel',
@@ -199,6 +200,8 @@ async function* textsOf(
   switch (form.kind) {
     case 'text':
       return yield* conversationsOfChat(file.name, bytes(), speaker!, found)
+    case 'ids':
+      throw dataError(`${file.name} holds token ids, not text`, 'choose a dataset with text')
     case 'json-lines':
       onColumn(column)
       return yield* textsOfLines(file, bytes(), records)

@@ -6,8 +6,10 @@ import {
   parquetMetadataAsync,
   parquetReadObjects,
   parquetSchema,
+  type SchemaTree,
 } from 'hyparquet'
 import { compressors } from 'hyparquet-compressors'
+import { sum } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
 import { dataError } from '../data-error.js'
 import type { DataFile } from '../data-file.js'
@@ -22,6 +24,8 @@ const rowsBetweenPauses = 1_000
 export interface RowsPart {
   readonly from: number
   readonly to: number
+  /** Whether to take the row groups that begin in the section, as a part of a group takes as long to read as all of it. */
+  readonly inWholeGroups?: boolean
 }
 
 /**
@@ -46,24 +50,66 @@ export async function* textsOfParquet(
   const { column, columns } = columnsOf(file, metadata, records)
   const unread = namesOf(metadata).filter((name) => !columns.includes(name))
   if (column !== null) records.onColumn(column)
-  const [first, end] = [part.from, part.to].map((share) => Math.floor(share * Number(metadata.num_rows)))
-  let groupStart = 0
+  const ranges = rangesOf(metadata, part)
+  const total = sum(ranges.map(({ rowStart, rowEnd }) => rowEnd - rowStart))
   let done = 0
-  for (const { num_rows: rows } of metadata.row_groups) {
-    const rowStart = Math.max(first, groupStart)
-    groupStart += Number(rows)
-    const rowEnd = Math.min(end, groupStart)
-    if (rowStart >= rowEnd) continue
-    const options = { file: buffer, metadata, columns: [...columns], rowStart, rowEnd, compressors }
+  for (const range of ranges) {
+    const options = { file: buffer, metadata, columns: [...columns], ...range, compressors }
     for (const row of await orReadError(file, () => parquetReadObjects(options))) {
       if (column === null) yield records.chatRow(row, unread)
       else yield records.textRow(typeof row[column] === 'string' ? row[column] : '', column, row, unread)
       if (++done % rowsBetweenPauses !== 0) continue
-      file.onRows?.(done / (end - first))
+      file.onRows?.(done / total)
       await setImmediate()
     }
   }
   file.onRows?.(1)
+}
+
+/** The rows of a section in each row group. */
+function rangesOf(
+  { num_rows: all, row_groups: groups }: FileMetaData,
+  { from, to, inWholeGroups }: RowsPart,
+) {
+  const [first, end] = [from, to].map((share) => Math.floor(share * Number(all)))
+  let groupEnd = 0
+  return groups.flatMap(({ num_rows: rows }) => {
+    const groupStart = groupEnd
+    groupEnd += Number(rows)
+    if (inWholeGroups)
+      return groupStart >= first && groupStart < end ? { rowStart: groupStart, rowEnd: groupEnd } : []
+    const [rowStart, rowEnd] = [Math.max(first, groupStart), Math.min(end, groupEnd)]
+    return rowStart < rowEnd ? { rowStart, rowEnd } : []
+  })
+}
+
+/** The column with token ids, if the user has named one, or if the file has `input_ids` and no text at all. */
+export async function idColumnOf(file: DataFile, named: string | undefined): Promise<string | null> {
+  const metadata = await orReadError(file, () => parquetMetadataAsync(bufferOf(file)))
+  if (named === undefined && metadata.schema.some(({ type }) => type === 'BYTE_ARRAY')) return null
+  const name = named ?? 'input_ids'
+  const isOfIds = ({ element, children }: SchemaTree): boolean =>
+    children.length === 0
+      ? element.type === 'INT32' || element.type === 'INT64'
+      : children.length === 1 && isOfIds(children[0])
+  const column = parquetSchema(metadata).children.find(({ element }) => element.name === name)
+  return column !== undefined && column.children.length > 0 && isOfIds(column) ? name : null
+}
+
+/** The token ids of each row, without the padding that an `attention_mask` marks. @throws UserError */
+export async function* idsOfParquet(
+  file: DataFile,
+  column: string,
+  part: RowsPart,
+): AsyncGenerator<number[]> {
+  const buffer = bufferOf(file)
+  const metadata = await orReadError(file, () => parquetMetadataAsync(buffer))
+  const columns = [column, ...namesOf(metadata).filter((name) => name === 'attention_mask')]
+  for (const range of rangesOf(metadata, part))
+    for (const row of await orReadError(file, () =>
+      parquetReadObjects({ file: buffer, metadata, columns, ...range, compressors }),
+    ))
+      yield Array.from(row[column] ?? [], Number).filter((_, i) => Number(row.attention_mask?.[i] ?? 1) !== 0)
 }
 
 const bufferOf = ({ bytes, read }: DataFile): AsyncBuffer => ({

@@ -13,7 +13,9 @@ import type { Waiting } from './rate-limit.js'
 import { formatReference, type HubReference, type Repository } from './reference.js'
 import { type LegacyRequest, splitsOf } from './splits.js'
 
-export interface HubDataset extends Splits<DataFile> {
+type HubFile = DataFile & Required<Pick<DataFile, 'fetch'>>
+
+export interface HubDataset extends Splits<HubFile> {
   /** The commit that all files come from. */
   readonly revision: string
   /** The files of the subset's other splits. */
@@ -52,13 +54,10 @@ export async function openHubDataset(
     fetched += bytes
     fetching(formatReference(reference), Math.min(fetched, total), total)
   }
-  const opened = (file: ListedFile): DataFile => {
+  const opened = (file: ListedFile): HubFile => {
     const fetch = rangesOf(file, { ...repository, revision }, place)
-    return cachedFile(
-      { name: `${dataset}/${file.path}`, bytes: file.bytes, fetch },
-      join(place.cache, file.id),
-      had,
-    )
+    const served = { name: `${dataset}/${file.path}`, bytes: file.bytes, fetch }
+    return { ...cachedFile(served, join(place.cache, file.id), had), fetch }
   }
   const leftOut = unused.map(({ file: { path, bytes }, why }) => ({ path: `${dataset}/${path}`, bytes, why }))
   return { revision, train: train.map(opened), heldOut: heldOut.map(opened), leftOut }

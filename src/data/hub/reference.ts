@@ -1,5 +1,6 @@
 // Parses the address of a Hugging Face dataset or model: hf://owner/name, optionally with a part and a
 // revision.
+import { isMixture } from '../../protocol/swarmfile/mixture.js'
 import { dataError } from '../data-error.js'
 import { asGguf } from '../model-formats.js'
 
@@ -23,7 +24,7 @@ export interface HubReference {
 const scheme = 'hf://'
 const format = /^hf:\/\/([\w.-]+\/[\w.-]+)(?:\/([^@]+?))?\/?(?:@(.+))?$/
 
-export const isHubReference = (corpus: string): boolean => corpus.startsWith(scheme)
+export const isHubReference = (corpus: string): boolean => corpus.startsWith(scheme) && !isMixture(corpus)
 
 export const isCommit = (revision: string | null): revision is string => /^[0-9a-f]{40}$/.test(revision ?? '')
 

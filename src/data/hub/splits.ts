@@ -6,6 +6,7 @@ import { type ChosenSplits, chooseSplits, listed, type SplitRequest, type Splits
 import { dataError } from '../data-error.js'
 import { decompressedName } from '../formats/bytes.js'
 import { asOptions } from '../formats/pairs.js'
+import { isTokenFileName } from '../formats/token-files.js'
 import { isDescription, type Part, partNamedIn } from '../parts.js'
 import type { Candidate } from '../split-names.js'
 
@@ -162,6 +163,7 @@ function dataFiles<File extends Listed>(
     (numbered.length > 0 ? numbered : data).filter(({ path }) => format.test(decompressedName(path))),
   )
   const most = Math.max(...groups.map(({ length }) => length))
+  if (most === 0) return data.filter(({ path }) => isTokenFileName(path))
   return groups.find(({ length }) => length === most)!
 }
 

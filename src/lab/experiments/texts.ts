@@ -6,8 +6,10 @@ import { type FittedText, loadCommonText } from '../../peer/dataset/fitted-run.j
 import { withRunTemplate } from '../../peer/dataset/run-template.js'
 import { loadOwnText } from '../../peer/dataset/site-dataset.js'
 import { runFigures } from '../../peer/setup.js'
+import { withOverlap } from '../../protocol/recipe/fitting.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
+import { architectureOf } from '../../training/model/kinds.js'
 import type { PlannedData } from './forecast.js'
 
 /** @param corpus replaces those in the file */
@@ -32,8 +34,11 @@ export async function plannedRun(
   corpus?: string,
 ): Promise<{ file: SwarmFile; data: PlannedData }> {
   const { run: written } = file
-  if (isPrivate(written) || (written.stop.epochs ?? written.adapter) === undefined)
-    return { file, data: await dataShape(written) }
+  if (isPrivate(written) || (written.stop.epochs ?? written.adapter) === undefined) {
+    const data = await dataShape(written)
+    const { layout } = architectureOf(written.model, data, written.adapter)
+    return { file: { ...file, run: withOverlap(written, layout.size) }, data }
+  }
   const [{ run, dataset }] = await loadTexts(file, corpus)
   return { file: { ...file, run }, data: { ...dataset.tokens, figures: runFigures({ run }, dataset) } }
 }

@@ -177,6 +177,10 @@ function describe(name: BulkName): string {
       return `shard ${name.shard} of the corpus`
     case 'held-out':
       return 'the validation set'
+    case 'block':
+      return `a block of shard ${name.shard}`
+    case 'file-list':
+      return "the list of the dataset's files"
     case 'tokenizer':
       return 'the tokenizer'
     case 'tensors':

@@ -40,6 +40,8 @@ export interface CheckpointMetadata {
   readonly adapted?: unknown
   /** The training without a leader since `version`, as plain data. It is absent for a regular version of the run. */
   readonly apart?: unknown
+  /** The run's optimizer and how far it had read, as plain data. */
+  readonly progress?: unknown
 }
 
 export interface Checkpoint {
@@ -127,6 +129,7 @@ const metadataEntries = (metadata: CheckpointMetadata): Readonly<Record<string, 
   ...(metadata.origin !== undefined && { origin: JSON.stringify(metadata.origin) }),
   ...(metadata.adapted !== undefined && { adapted: JSON.stringify(metadata.adapted) }),
   ...(metadata.apart !== undefined && { apart: JSON.stringify(metadata.apart) }),
+  ...(metadata.progress !== undefined && { progress: JSON.stringify(metadata.progress) }),
 })
 
 const apartName = /^apart-.+\.safetensors$/
@@ -206,6 +209,7 @@ function metadataOf(path: string, { metadata }: TensorFile): CheckpointMetadata 
   const origin = metadata.get('origin')
   const adapted = metadata.get('adapted')
   const apart = metadata.get('apart')
+  const progress = metadata.get('progress')
   try {
     const firstLoss: number | null = JSON.parse(metadata.get('firstLoss') ?? 'null')
     return {
@@ -215,6 +219,7 @@ function metadataOf(path: string, { metadata }: TensorFile): CheckpointMetadata 
       ...(origin !== undefined && { origin: JSON.parse(origin) }),
       ...(adapted !== undefined && { adapted: JSON.parse(adapted) }),
       ...(apart !== undefined && { apart: JSON.parse(apart) }),
+      ...(progress !== undefined && { progress: JSON.parse(progress) }),
       run: metadata.get('run') ?? '',
       version: Number(metadata.get('version')),
       model: JSON.parse(metadata.get('model') ?? ''),

@@ -23,6 +23,8 @@ import { keepBase } from './frozen-base.js'
 
 export interface CheckpointedRun extends MetadataSource {
   readonly folder: string
+  /** How far the run has read by now; undefined if this peer does not know. */
+  readonly progress?: () => unknown
 }
 
 /**
@@ -41,7 +43,7 @@ export async function writeCheckpoint(
 ): Promise<string> {
   const { genesis, figures, folder } = run
   const { keep, everyVersions } = genesis.run.checkpoints
-  const metadata = metadataOf(run, version, loss, firstLoss)
+  const metadata = { ...metadataOf(run, version, loss, firstLoss), progress: run.progress?.() }
   const path = await saveCheckpoint(folder, theta, figures.model.layout, metadata, keep, everyVersions)
   await saveModelFiles(run)
   return path

@@ -1,5 +1,6 @@
 // Loads the tokens that a peer trains and validates on, and checks that they are the run's.
 
+import { existsSync } from 'node:fs'
 import type { PeerId } from '../../base/ids.js'
 import { openTokens } from '../../base/node/token-file.js'
 import { sum } from '../../base/statistics.js'
@@ -20,6 +21,7 @@ import { currentReaderVersion, type ReaderVersion, readerOf } from '../../data/r
 import { openSamples } from '../../data/samples/open-samples.js'
 import { openSharded } from '../../data/sharded-corpus.js'
 import { splitCorpus } from '../../data/split.js'
+import type { FoundSource } from '../../data/stream/survey.js'
 import { summarize, summarizePart } from '../../data/summary.js'
 import { textCacheFolder } from '../../data/text-builder.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
@@ -28,6 +30,7 @@ import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
 import type { DataManifest, Genesis, Packing } from '../../protocol/swarmfile/genesis.js'
 import { canHaveStages } from '../../protocol/swarmfile/genesis.js'
+import { sourcesOf } from '../../protocol/swarmfile/mixture.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
 import { loadCustomModel } from '../../training/model/custom/load.js'
@@ -36,6 +39,8 @@ import { ownFile } from '../join/founding.js'
 import { cachedText } from './cached-text.js'
 import { areLabels } from './labels.js'
 import { fitConversations, holdOutAnother, withTooLong } from './packed-text.js'
+import type { DatasetStream } from './stream/dataset-stream.js'
+import { newStream, suitsStreaming, usualTokens } from './stream/new-stream.js'
 
 export interface Dataset {
   readonly tokens: TokenSplit
@@ -52,6 +57,8 @@ export interface Dataset {
   readonly ensureShard?: (shard: number, replicas: () => readonly PeerId[]) => Promise<void>
   /** For the same kind of corpus: resolves to whether this peer can provide a shard to others. */
   readonly canServe?: (shard: number) => Promise<boolean>
+  /** Set if the training tokens are streamed. */
+  readonly stream?: DatasetStream
 }
 
 /** Where the prompts of samples come from. */
@@ -65,6 +72,8 @@ export interface LoadOptions {
   readonly texts?: string
   /** That of the run, if it exists already; `none` if the text is only looked at. */
   readonly packing?: Packing | 'none'
+  /** Whether a large text may be streamed. It may not in a stored run that was not, or if it is a site's own. */
+  readonly mayStream?: boolean
 }
 
 /**
@@ -79,15 +88,19 @@ export async function loadDataset(
   run: RunConfig,
   corpus: string,
   listener = silentListener,
-  { rules = currentReaderVersion, texts = textCacheFolder(process.env), packing: known }: LoadOptions = {},
+  {
+    rules = currentReaderVersion,
+    texts = textCacheFolder(process.env),
+    packing: known,
+    mayStream = false,
+  }: LoadOptions = {},
 ): Promise<Dataset> {
   const looks: CorpusSummary[] = []
   const read = await readDataset(
     run,
     corpus,
     { ...listener, found: (look) => looks.push(look) },
-    rules,
-    texts,
+    { rules, texts, mayStream },
   )
   const { ensureShard } = read
   if (!read.tokens.masksPrompts || !readerOf(rules).keepsConversationsApart || known === 'none') {
@@ -128,12 +141,12 @@ export async function loadDataset(
 }
 
 async function readDataset(
-  { data, model }: RunConfig,
+  run: RunConfig,
   corpus: string,
   listener: CorpusListener,
-  rules: ReaderVersion,
-  texts: string,
+  { rules, texts, mayStream }: Required<Omit<LoadOptions, 'packing'>>,
 ): Promise<Dataset> {
+  const { data, model } = run
   await loadCustomModel(model)
   if (!isOfLanguage(model)) {
     const samples = await openSamples(data, model, corpus)
@@ -142,9 +155,17 @@ async function readDataset(
   }
   const given = asReadBy(rules, await openRunTokenizer(data))
   const present = readerOf(rules).usesSpecialTokens ? given : withoutBos(given)
-  const found =
-    corpus === builtinName ? null : await corpusSource({ ...data, corpus }, listener, rules, present)
-  const files = found !== null && data.heldOut === 0 ? withoutTestSet(found) : found
+  const sources: FoundSource[] = []
+  const named = mayStream && !existsSync(corpus) ? sourcesOf(corpus) : [{ corpus, weight: 1 }]
+  for (const source of corpus === builtinName ? [] : named) {
+    const found = await corpusSource({ ...data, corpus: source.corpus, mayStream }, listener, rules, present)
+    sources.push({ ...source, files: data.heldOut === 0 ? withoutTestSet(found) : found })
+  }
+  const files = sources.at(0)?.files ?? null
+  if (files !== null && mayStream && suitsStreaming(run, sources)) {
+    const streamed = await newStream({ ...run, data: { ...data, corpus } }, sources, present, listener)
+    if (streamed !== null) return streamed
+  }
   // Runs on the built-in text use the first rules, and record a later version only if that gives them BOS.
   const tokenizer = files === null || !readerOf(rules).decodesFiles ? legacyTokenizer(present) : present
   if (files !== null && (data.tokens !== undefined || isTooLarge(files.train)))
@@ -197,9 +218,10 @@ export async function dataShape(run: RunConfig): Promise<DataShape> {
 const withRevision = (manifest: DataManifest, revision: string | null): DataManifest =>
   revision === null ? manifest : { ...manifest, revision }
 
-/** How much of a corpus over 1 GiB to train on by default: enough to keep a few machines busy for hours. */
-const USUAL_TOKENS = 100_000_000
+/** The tokens of a dataset that is read in parts have to fit in memory. */
+const maxTokensInParts = 2 ** 32
 
+/** For a large dataset that cannot be streamed: conversations, a site's own, or that of a stored run. */
 async function datasetOfShards(
   data: RunConfig['data'],
   files: CorpusSource,
@@ -207,7 +229,13 @@ async function datasetOfShards(
   listener: CorpusListener,
   rules: ReaderVersion,
 ): Promise<Dataset> {
-  const { corpus, column = usualColumn, tokens: wanted = USUAL_TOKENS } = data
+  const { corpus, column = usualColumn, tokens: wanted = usualTokens } = data
+  if (wanted > maxTokensInParts)
+    throw new UserError(
+      'config',
+      `run.data.tokens is ${wanted}, but ${corpus} cannot be streamed, and at most ${maxTokensInParts} tokens fit in memory`,
+      'set a lower number',
+    )
   if (data.heldOut === 0)
     throw new UserError(
       'config',

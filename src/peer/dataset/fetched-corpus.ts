@@ -187,6 +187,7 @@ export async function askMembers<T>(
   }
   const byHand: Partial<Record<BulkName['kind'], string>> = {
     tokenizer: `copy the run's tokenizer.json to ${paths.tokenizer}`,
+    'file-list': `copy files.json and validation.tokens from the founder's checkpoints to ${dirname(paths.tokenizer)}`,
     tensors: `copy tensors.json from the founder's checkpoints to ${dirname(paths.tokenizer)}`,
     base: `copy base.bin from the founder's checkpoints to ${dirname(paths.tokenizer)}`,
   }
@@ -213,7 +214,7 @@ export class CorpusCopy {
 
   /** @param shards the run's number of shards */
   constructor(
-    private readonly data: Pick<Dataset, 'tokens' | 'tokenizer' | 'canServe' | 'isUnread'>,
+    private readonly data: Pick<Dataset, 'tokens' | 'tokenizer' | 'canServe' | 'isUnread' | 'stream'>,
     private readonly shards: number,
     /** The frozen weights, if the run has adapters and this peer trains them. */
     private readonly base: BulkContent | null = null,
@@ -232,6 +233,10 @@ export class CorpusCopy {
         return this.bytes()
       case 'shard':
         return this.shard(name.shard)
+      case 'block':
+        return name.shard < this.shards ? (this.data.stream?.serve(name.shard, name.cursor) ?? null) : null
+      case 'file-list':
+        return this.data.stream?.fileList ?? null
       case 'held-out':
         return this.heldOut()
       case 'tokenizer':
@@ -261,7 +266,7 @@ export class CorpusCopy {
 
   /** Null if this peer only reads some of the corpus's shards. */
   bytes(): Uint8Array | BulkContent | null {
-    if (this.data.canServe !== undefined) return null
+    if ((this.data.canServe ?? this.data.stream) !== undefined) return null
     const { train, heldOut } = this.data.tokens
     if (!(isArray(train) && isArray(heldOut))) return contentOf([train, heldOut].map(openTokens))
     clearTimeout(this.#timer)

@@ -6,7 +6,7 @@ import { dataError } from '../../data/data-error.js'
 import { shardAt } from '../../protocol/inner/batches.js'
 import { sequencesIn } from '../../protocol/inner/conversations.js'
 import { suitsMuon } from '../../protocol/recipe/adapter-optimizer.js'
-import { fitToDataset, fitToLength } from '../../protocol/recipe/fitting.js'
+import { fitToDataset, fitToLength, withOverlap } from '../../protocol/recipe/fitting.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { predictionsOf } from '../../training/model/config.js'
 import { gainOfPlainModel } from '../checkpoints/warm-start.js'
@@ -29,7 +29,7 @@ export async function loadCommonText(
   corpus = written.data.corpus,
   isTimed = false,
 ): Promise<FittedText> {
-  const dataset = await loadDataset(written, corpus, listener, { texts })
+  const dataset = await loadDataset(written, corpus, listener, { texts, mayStream: true })
   // A time limit may allow any number of epochs, and Muon's advantage is that it needs few.
   const choosesOptimizer = !isTimed && dataset.tokens.packing !== undefined && suitsMuon(written)
   const weightGain = choosesOptimizer ? await gainOfPlainModel(written.warmStart!, listener) : undefined
@@ -43,8 +43,8 @@ export function fittedRun(
   isTimed = false,
   weightGain?: number,
 ): RunConfig {
-  const { tokens, rowsPerStep, ensureShard } = dataset
-  const isSmall = tokens.train.length < smallText && ensureShard === undefined
+  const { tokens, rowsPerStep, ensureShard, stream } = dataset
+  const isSmall = tokens.train.length < smallText && (ensureShard ?? stream) === undefined
   const run = fitToDataset(written, {
     tokens,
     rowsPerStep,
@@ -55,7 +55,12 @@ export function fittedRun(
   })
   if (isSmall) checkShards(dataset, run.data.shards)
   const { epochPlan, model, tokensPerStep } = runFigures({ run }, dataset)
-  return fitToLength({ run, parameters: model.layout.size, tokensPerStep }, epochPlan, tokens.packing)
+  const parameters = model.layout.size
+  return fitToLength(
+    { run: withOverlap(run, parameters), parameters, tokensPerStep },
+    epochPlan,
+    tokens.packing,
+  )
 }
 
 function checkShards({ tokens: { train, packing }, source }: Dataset, shards: number): void {

@@ -1,10 +1,11 @@
 // Checks whether this machine could train: the text, the engine, its memory needs and speed, and the disk.
+
 import { rm, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { sum } from '../../base/statistics.js'
 import { tokensFrom } from '../../base/tokens.js'
 import type { SplitRequest } from '../../data/choose-splits.js'
-import { builtinName } from '../../data/corpus.js'
+import { builtinName, isTooLarge } from '../../data/corpus.js'
 import { hubDataset, silentListener, splitRequest } from '../../data/corpus-source.js'
 import { writeToCache } from '../../data/hub/cache.js'
 import { isHubReference } from '../../data/hub/reference.js'
@@ -23,6 +24,7 @@ import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
 import { architectureOf, type DataShape } from '../../training/model/kinds.js'
 import { checkDataset, loadDataset, readerVersionOf } from '../dataset/dataset.js'
 import { noOwnText } from '../dataset/site-dataset.js'
+import { blockCacheBytes } from '../dataset/stream/block-cache.js'
 import { isMissingHere } from '../join/local-text.js'
 import { basesFolder } from '../pretrained/base-file.js'
 import { decoderOf } from '../pretrained/pretrained.js'
@@ -88,8 +90,11 @@ const builtinData = async ({ run }: TrainingRequest): Promise<DataShape> =>
     ? openTokenizer(run.data.tokenizer).catch(() => openTokenizer('byte'))
     : (await loadDataset(run, builtinName)).tokens
 
+/** The tokens of two bytes that fill the cache of a streamed dataset. */
+const cachedTokens = blockCacheBytes / 2
+
 interface Corpus {
-  /** The number of tokens that would be fetched from members. */
+  /** The number of tokens that would be stored. */
   readonly tokens: number
   /** Null if nothing is known about it. */
   readonly data: DataShape | null
@@ -113,6 +118,14 @@ export async function examineCorpus(
     const { message: what, remedy } = noOwnText()
     tell({ about: 'corpus', state: { kind: 'wrong', problem: { what, remedy } } })
     return { tokens: 0, data: genesis.data }
+  }
+  if (genesis?.data.stream !== undefined) {
+    tell({
+      about: 'skipped',
+      names: ['corpus'],
+      why: 'the dataset is streamed, and is looked for when this peer joins',
+    })
+    return { tokens: cachedTokens, data: genesis.data }
   }
   if (genesis !== null && !text.isGiven && isMissingHere(text.path)) {
     const tokens = genesis.data.trainTokens + genesis.data.heldOutTokens
@@ -141,6 +154,7 @@ export async function examineCorpus(
           rules,
           packing: isOwn ? undefined : genesis?.data.packing,
           texts: textsBeside(join(folder, 'run')),
+          mayStream: genesis === null && !isOwn,
         },
       ),
     )
@@ -151,12 +165,13 @@ export async function examineCorpus(
       state: {
         kind: 'read',
         source: dataset.source,
-        trainTokens: train.length,
+        trainTokens: dataset.manifest.stream?.tokens ?? train.length,
         heldOutTokens: heldOut.length,
         look,
       },
     })
-    return { tokens: 0, data: dataset.tokens }
+    const { stream, ...data } = dataset.tokens
+    return { tokens: stream === undefined ? 0 : cachedTokens, data }
   } catch (error) {
     const problem = problemOf(error, 'choose another dataset with --corpus')
     tell({ about: 'corpus', state: { kind: 'wrong', problem } })
@@ -177,8 +192,13 @@ async function examineHub(
     const open = () => hubDataset(corpus, silentListener, splits)
     const { train, heldOut } = await watch('looking up the dataset', open)
     const megabytes = [...train, ...heldOut].reduce((sum, { bytes }) => sum + bytes, 0) / 1e6
-    const why = `${corpus} exists; its ${megabytes.toFixed(1)} MB will be fetched when the peer starts`
-    tell({ about: 'skipped', names: ['corpus'], why })
+    const when = isTooLarge(train) ? 'only as far as training needs them' : 'when the peer starts'
+    tell({
+      about: 'skipped',
+      names: ['corpus'],
+      why: `${corpus} exists; its ${megabytes.toFixed(1)} MB will be fetched ${when}`,
+    })
+    if (isTooLarge(train)) return { tokens: cachedTokens, data }
   } catch (error) {
     const problem = problemOf(error, 'choose another dataset with --corpus')
     tell({ about: 'corpus', state: { kind: 'wrong', problem } })

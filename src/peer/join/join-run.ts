@@ -3,6 +3,7 @@
 import type { RunId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { keysOf } from '../../base/records.js'
+import { isArray } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import { type Roster, revocationsIn } from '../../protocol/core/ledger/tickets.js'
 import type { Address } from '../../protocol/core/messages.js'
@@ -20,8 +21,7 @@ import {
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
-import { resolveModel } from '../../training/model/config.js'
-import { whyNotInTransformers } from '../../training/model/pretrained/gpt-config.js'
+import { continuationOf } from '../checkpoints/continuation.js'
 import { findCustomModel } from '../checkpoints/custom-model.js'
 import { warmStartOf } from '../checkpoints/warm-start.js'
 import { corpusReports } from '../dataset/corpus-reports.js'
@@ -30,6 +30,7 @@ import { CorpusCopy } from '../dataset/fetched-corpus.js'
 import { type FittedText, loadCommonText } from '../dataset/fitted-run.js'
 import { withRunTemplate } from '../dataset/run-template.js'
 import { loadOwnText, withoutIdentity } from '../dataset/site-dataset.js'
+import { storeStreamFiles } from '../dataset/stream/known-stream.js'
 import { type ExternalModel, foundExternal, joinExternal } from '../external/external-model.js'
 import { checkTrainerOptions } from '../external/external-options.js'
 import { revokedBetweenRuns } from '../group/founder-files.js'
@@ -42,6 +43,7 @@ import { cachedBase } from '../pretrained/base-file.js'
 import { decoderOf } from '../pretrained/pretrained.js'
 import type { Reporter } from '../reporter.js'
 import { defaultCluster } from '../setup.js'
+import { exportNotice, repetitionNotice } from '../start-notices.js'
 import { runPaths, textsBeside } from '../store/run-paths.js'
 import {
   checkSameFile,
@@ -111,12 +113,18 @@ export async function foundNewRun(
     isPrivate(written)
       ? loadOwnText(written, corpusReports(reporter.privately, stop), texts)
       : loadCommonText(written, listener, texts, written.data.corpus, initialStopRule(options) !== null)
-  const { dataset, run } = isLoop(swarm.run)
+  const text = isLoop(swarm.run)
     ? { dataset: unknownData, run: withValues(swarm.run, { 'inner.split': null, 'inner.overlap': null }) }
     : await withRunTemplate(swarm.run, load, listener)
-  warnIfNotExportable(run, dataset, reporter)
+  const { dataset } = text
+  const { run, ...continued } = await continuationOf(text, listener)
+  for (const notice of [exportNotice(run, dataset), repetitionNotice(run, dataset)])
+    if (notice !== null) reporter.warn(notice)
+  const { heldOut } = dataset.tokens
+  if (dataset.stream !== undefined && isArray(heldOut))
+    await storeStreamFiles(runPaths(options.folder), { fileList: dataset.stream.fileList, heldOut })
   const external = isExternal(run) ? await foundExternal(run, options, { reporter, stop }) : undefined
-  const start = external?.start ?? (await warmStartOf(run, dataset, listener))
+  const start = external?.start ?? { ...(await warmStartOf(run, dataset, listener)), ...continued }
   const steps = options.isStopTyped ? null : external?.program?.hello.steps
   const rule = initialStopRule(options) ?? (steps ? { steps } : null)
   const manifest = isPrivate(run) ? withoutIdentity(dataset.manifest) : dataset.manifest
@@ -135,19 +143,6 @@ export async function foundNewRun(
     external,
     base: start.frozen && cachedBase(start.frozen),
   }
-}
-
-/** The user should not learn this only after days of training. */
-function warnIfNotExportable(
-  { model }: RunConfig,
-  { tokens }: Dataset,
-  reporter: JoinContext['reporter'],
-): void {
-  const why = model.kind === 'gpt' ? whyNotInTransformers(resolveModel(model, tokens.vocabulary)) : null
-  if (why !== null)
-    reporter.warn(
-      `This model cannot be exported, as ${why}. If other programs are to use it, train one whose run.model.headSize is width / heads.`,
-    )
 }
 
 /** A run that is founded in the folder of a finished one is its next stage. */

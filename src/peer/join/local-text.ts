@@ -27,6 +27,13 @@ import {
 import { shardsFromMembers } from '../dataset/fetched-shards.js'
 import type { FittedText } from '../dataset/fitted-run.js'
 import { loadOwnText, unfitted } from '../dataset/site-dataset.js'
+import { isStreamed } from '../dataset/stream/dataset-stream.js'
+import {
+  fetchStreamFiles,
+  knownStream,
+  storedStreamFiles,
+  storeStreamFiles,
+} from '../dataset/stream/known-stream.js'
 import { emptyDataset, needsNoData } from '../holder.js'
 import type { PeerOptions } from '../options/peer-options.js'
 import type { Reporter } from '../reporter.js'
@@ -98,6 +105,17 @@ async function commonText(
   const everywhere = publicCorpus(genesis)
   const path =
     pinRevision(corpus, everywhere) ?? everywhere ?? swarm?.run.data.corpus ?? genesis.run.data.corpus
+  if (isStreamed(manifest)) {
+    if (needsNoData(options, run)) return emptyDataset(run, manifest)
+    const paths = runPaths(folder)
+    let files = await storedStreamFiles(paths, manifest)
+    if (files === null) {
+      enter()
+      files = await fetchStreamFiles(wanted, manifest)
+      await storeStreamFiles(paths, files)
+    }
+    return knownStream(run.data, path, corpus !== null, files, { ...wanted, manifest })
+  }
   if (needsNoData(options, run)) {
     const isCommon = path === builtinName || everywhere !== null || manifest.byShards !== undefined
     if (isCommon) return emptyDataset(run, manifest)

@@ -33,6 +33,7 @@ export async function enterRun(connected: ConnectedPeer, stop: AbortSignal): Pro
       ? foundNewRun(options, context)
       : joinRun(options, inbox, context))
   cleanups.push(async () => entered.external?.program?.close())
+  cleanups.push(async () => entered.dataset.stream?.close())
   disk.isProvisional &&= entered.founds
   stop.throwIfAborted()
   const peer: EnteredPeer = { ...connected, entered, core: { swarms: null } }

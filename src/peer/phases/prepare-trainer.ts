@@ -9,6 +9,7 @@ import { withValues } from '../../protocol/swarmfile/fitted.js'
 import {
   isContinuation,
   mayValidateOnTrained,
+  originsOf,
   stageOf,
   textLengthOf,
 } from '../../protocol/swarmfile/genesis.js'
@@ -17,6 +18,7 @@ import { validatesBetweenRounds } from '../../training/engine/names.js'
 import type { OpenTrainer } from '../../training/engine/threads/thread-trainer.js'
 import { calibrate } from '../calibration.js'
 import { ApartCheckpointer } from '../checkpoints/apart-checkpointer.js'
+import { progressOf } from '../checkpoints/continuation.js'
 import { Evaluation } from '../checkpoints/evaluation.js'
 import { questionsOf } from '../checkpoints/questions.js'
 import { Results } from '../checkpoints/results.js'
@@ -51,6 +53,11 @@ export async function prepareTrainer(member: EnteredPeer, openTrainer: OpenTrain
   const { effectiveGenesis, dataset, base, external } = entered
   const { frozen } = effectiveGenesis
   const trains = options.role !== 'holder'
+  dataset.stream?.start(disk.paths.blocks)
+  dataset.stream?.feed.useFor(
+    effectiveGenesis.run.inner.batch * figures.model.predictions,
+    originsOf(effectiveGenesis),
+  )
   // Served this early so that peers that join while the engine is being prepared can prepare theirs.
   const isSite = isPrivate(effectiveGenesis.run)
   const corpus = new CorpusCopy(
@@ -117,6 +124,10 @@ function withStores(peer: EnteredPeer) {
     figures,
     tokenizer: dataset.tokenizer,
     folder: disk.run.checkpoints,
+    progress: () => {
+      const ledger = core.swarms?.state.replica?.ledger
+      return ledger && progressOf(effectiveGenesis, ledger)
+    },
   }
   const results = new Results(
     run,

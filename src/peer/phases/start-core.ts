@@ -1,12 +1,15 @@
 // The last phase of a peer's start: it connects the core to the network, the trainer and the disk.
 
+import { join } from 'node:path'
 import type { PeerId } from '../../base/ids.js'
 import { entriesOf } from '../../base/records.js'
 import type { RunEnd } from '../../protocol/core/state.js'
 import { RoundAborted } from '../../protocol/ports/trainer.js'
+import { stageOf } from '../../protocol/swarmfile/genesis.js'
 import { validatesBetweenRounds } from '../../training/engine/names.js'
 import { markFinished } from '../checkpoints/finished-versions.js'
 import { revokedBetweenRuns } from '../group/founder-files.js'
+import { LiveTensorBoard } from '../history/live-tensorboard.js'
 import { RunHistory } from '../history/run-history.js'
 import { Contacts } from '../join/contacts.js'
 import { saveGenesis } from '../join/founding.js'
@@ -119,6 +122,14 @@ export async function startCore(peer: PreparedPeer) {
     states: swarms.states,
     upperPeers: () => swarms.upper?.peers() ?? null,
   })
+  const stage = stageOf(effectiveGenesis)
+  const board = new LiveTensorBoard({
+    folder: join(disk.run.tensorboard, stage === 1 ? options.name : `${options.name}-stage-${stage}`),
+    tokensPerStep: figures.tokensPerStep,
+    runSteps: () => swarms.driver.state.replica?.ledger.steps ?? swarms.driver.state.runSteps,
+    warn: (message) => reporter.warn(message),
+  })
+  reporter.listen(board.hear)
   const monitor = startMonitor(peer, swarms, ({ reason }) => {
     // Whoever has the swarm file may be continuing the run, and waits for the others.
     if (options.swarm !== null || ends.deserted !== null) return
@@ -139,6 +150,7 @@ export async function startCore(peer: PreparedPeer) {
     await swarms.upper?.close()
     swarms.driver.close()
     await history.close()
+    await board.close()
     await statusWritten
   })
   mesh.tellStatus((from, brief) => monitor.status.answer(from, brief))
@@ -181,6 +193,10 @@ function startMonitor(
     checkAddresses: () => addresses.look(),
     order: ({ shutOut: who, reason }) => swarms.requestRevocation(who, reason),
     pause: (paused) => swarms.driver.dispatch({ type: 'pause-requested', paused }),
+    lacksData: () => {
+      entered.dataset.stream?.reportWaits(reporter)
+      return entered.dataset.stream?.feed.isStarved() ?? false
+    },
     releaseGpu: () =>
       void trainer.releaseGpu?.().catch((error: Error) => {
         if (!(error instanceof RoundAborted))

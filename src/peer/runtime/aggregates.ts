@@ -152,7 +152,7 @@ export class Aggregates {
 
 /** Summarizes a part for the manifest, including its cosine similarity with the next part if both have sketches. */
 function summarizePart({ manifest, waitedMs, sketch }: CheckedPart, next: CheckedPart): Part {
-  const { assignment, steps, norm, speed, aheadMs, busyMs, loss } = manifest
+  const { assignment, steps, norm, speed, aheadMs, busyMs, loss, bookmark } = manifest
   return {
     assignment,
     steps,
@@ -162,6 +162,7 @@ function summarizePart({ manifest, waitedMs, sketch }: CheckedPart, next: Checke
     waitedMs,
     ...(aheadMs !== undefined && { aheadMs }),
     ...(busyMs !== undefined && { busyMs }),
+    ...(bookmark && { bookmark }),
     ...(sketch && next.sketch && { cosine: cosine(sketch, next.sketch) }),
   }
 }

@@ -16,6 +16,7 @@ import { SerialQueue } from '../../base/serial-queue.js'
 import { type Vector, type WritableVector, whileKept } from '../../base/vectors.js'
 import type { Assignment, Verdict } from '../../protocol/core/ledger/entries.js'
 import type { Manifest } from '../../protocol/core/messages.js'
+import type { TokenFeed } from '../../protocol/inner/token-feed.js'
 import type { WorkerRecord, WorkerRecords } from '../../protocol/inner/worker-record.js'
 import { fragmentCount } from '../../protocol/outer/fragments.js'
 import { type Round, RoundAborted, type RoundResult, type Trainer } from '../../protocol/ports/trainer.js'
@@ -70,6 +71,9 @@ interface RunningRound {
   readonly start: Start | { readonly drift: null }
 }
 
+/** A round gives up once it has waited this share of its deadline for a block, so that it is not taken for a failure. */
+const dataWaitShare = 1 / 3
+
 export interface RoundParts extends GradientEncoder {
   readonly trainer: Pick<Trainer, 'train' | 'abort' | 'cutShort'>
   readonly records: WorkerRecords
@@ -83,6 +87,8 @@ export interface RoundParts extends GradientEncoder {
   readonly fail: (error: unknown) => void
   /** Resolves once the data of a shard is available. */
   readonly ensureShard: (shard: number) => Promise<void>
+  /** Set if the dataset is streamed. */
+  readonly feed?: TokenFeed
 }
 
 export class Rounds implements Work {
@@ -132,6 +138,8 @@ export class Rounds implements Work {
     without: readonly AssignmentId[],
     codec: CodecName,
   ): void {
+    const { stream, deadlineMs } = assignment
+    if (stream !== undefined) this.parts.feed?.begin(assignment, stream, deadlineMs * dataWaitShare)
     this.#run(this.newAttempt(), assignment, theta, without, codec).catch((error: Error) => {
       if (error instanceof RoundAborted) return
       this.#failure = error
@@ -242,17 +250,31 @@ export class Rounds implements Work {
   /** Starts training once the shard and the trainer are ready. Returns null if the round was aborted meanwhile. */
   async #startTrainer(
     attempt: Attempt,
-    { id, shard, position, steps, plan }: Assignment,
+    { id, shard, position, steps, plan, stream }: Assignment,
     start: Start,
   ): Promise<RunningRound | null> {
     await this.parts.ensureShard(shard)
     await this.#resultRead
     if (attempt.aborted) return null
-    const round = { theta: start.position, shard, position, steps, ...(plan !== undefined && { plan }) }
-    const result = this.#overlap.train(round, attempt, ({ step, loss, ms }) => {
+    const round = {
+      theta: start.position,
+      shard,
+      position,
+      steps,
+      ...(plan !== undefined && { plan }),
+      ...(stream && { scheduled: stream.scheduled }),
+    }
+    const result = this.#overlap.train(round, attempt, ({ step, loss, ms, learningRate, gradientNorm }) => {
       // Repeat the request, because the first one may have reached the trainer before the round did.
       if (attempt.isCutShort) this.parts.trainer.cutShort?.()
-      this.parts.dispatch({ type: 'stepped', assignment: id, step, loss, ms })
+      this.parts.dispatch({
+        type: 'stepped',
+        assignment: id,
+        step,
+        loss,
+        ms,
+        ...(gradientNorm !== undefined && { learningRate, gradientNorm }),
+      })
     })
     return { result, start: start.drift === null ? { drift: null } : start }
   }
@@ -322,12 +344,13 @@ export class Rounds implements Work {
   /** Encodes, saves and reports a trained round. The residual and the mixing state change only once it is saved. */
   async #finish(
     attempt: Attempt,
-    { id, base, fragment, head, team }: Assignment,
+    assignment: Assignment,
     start: RunningRound['start'],
     result: OverlappedResult,
     codec: CodecName,
     beganAt: number,
   ) {
+    const { id, base, fragment, head, team, stream } = assignment
     // An earlier contribution for the same assignment was never reported; this one replaces it.
     const before = await this.#residualWithout(this.#pending.get(id)?.residual ?? null)
     if (attempt.aborted) return
@@ -364,6 +387,7 @@ export class Rounds implements Work {
       speed: (steps * 1000) / trainMs,
       ...(aheadMs !== undefined && { aheadMs }),
       loss,
+      ...(stream && this.parts.feed && { bookmark: this.parts.feed.finish(assignment, steps) }),
       ...chunkLayout,
       ...(this.parts.run.data?.at === 'home' &&
         (head ?? team) !== undefined && { staysInSite: true as const }),

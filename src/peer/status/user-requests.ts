@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import { allVoters } from '../../protocol/core/ledger/configuration.js'
-import type { PeerState } from '../../protocol/core/state.js'
+import type { Pause, PeerState } from '../../protocol/core/state.js'
 import type { PeerPaths } from '../store/run-paths.js'
 import { latestMembers } from './missing-voters.js'
 import { type RevokeRequest, takeRevokeRequest } from './revoke-requests.js'
@@ -11,7 +11,9 @@ import { isElsewhere, type StatusParts } from './status-publisher.js'
 export interface RequestParts extends Pick<StatusParts, 'paths' | 'state' | 'states'> {
   /** Carries out an order from this machine's user. */
   readonly order: (order: RevokeRequest) => void
-  readonly pause: (paused: boolean) => void
+  readonly pause: (paused: Pause) => void
+  /** Whether a round has waited so long for its data that the peer should take none until it arrives. */
+  readonly lacksData: () => boolean
   /** Called every second of a pause, since a validation takes the GPU again. */
   readonly releaseGpu: () => void
   readonly keepAwake: (isOn: boolean) => void
@@ -21,7 +23,8 @@ export function carryOutRequests(peer: RequestParts): void {
   const order = takeRevokeRequest(peer.paths.orders)
   if (order !== null) peer.order(order)
   const isPaused = existsSync(peer.paths.paused)
-  if (isPaused !== peer.state().paused) peer.pause(isPaused)
+  const pause = isPaused || (peer.lacksData() && 'data')
+  if (pause !== peer.state().paused) peer.pause(pause)
   if (isPaused) peer.releaseGpu()
   peer.keepAwake(!isPaused || peer.states().some((state) => votesForOthers(peer.paths, state)))
 }

@@ -8,6 +8,8 @@ export interface RunPaths {
   /** What the run's leaders and validators have reported, on any machine. */
   readonly history: string
   readonly checkpoints: string
+  /** The metrics of each local peer, in a folder of its name. */
+  readonly tensorboard: string
   readonly genesis: string
   /** The options with which `skein up` started the run. */
   readonly given: string
@@ -17,6 +19,9 @@ export interface RunPaths {
   readonly comparison: string
   /** The tokens of the corpus, if they were fetched from other members. */
   readonly corpus: string
+  /** The files and the validation set of a streamed dataset. They are beside the checkpoints, for runs that continue this one. */
+  readonly fileList: string
+  readonly validationSet: string
   /** The run's tokenizer, if not every machine has it. It is beside the checkpoints, which need it. */
   readonly tokenizer: string
   /** The file of the run's own model, if it trains one; also beside the checkpoints. */
@@ -52,6 +57,8 @@ export interface PeerPaths extends ReplicaPaths {
   readonly upper: ReplicaPaths
   /** The conversations for replay. */
   readonly replay: string
+  /** The latest blocks of a streamed dataset. */
+  readonly blocks: string
   /** Unfinished downloads. */
   readonly partial: string
   /** Folder of the worker's rounds. */
@@ -84,17 +91,24 @@ export const textsBeside = (root: string): string => join(dirname(resolve(root))
 export const spareKeysBeside = (root: string, invitation: string): string =>
   join(dirname(resolve(root)), `.ticket-${invitation}`)
 
+export const streamPaths = (checkpoints: string) => ({
+  fileList: join(checkpoints, 'files.json'),
+  validationSet: join(checkpoints, 'validation.tokens'),
+})
+
 export function runPaths(root: string): RunPaths {
   return {
     root,
     events: join(root, 'events.jsonl'),
     history: join(root, 'history'),
     checkpoints: join(root, 'checkpoints'),
+    tensorboard: join(root, 'tensorboard'),
     genesis: join(root, 'genesis.json'),
     given: join(root, 'given.json'),
     page: join(root, 'page.json'),
     comparison: join(root, 'comparison.json'),
     corpus: join(root, 'corpus.tokens'),
+    ...streamPaths(join(root, 'checkpoints')),
     tokenizer: join(root, 'checkpoints', 'tokenizer.json'),
     model: join(root, 'checkpoints', 'model.mjs'),
   }
@@ -115,6 +129,7 @@ export function peerPaths(root: string, peer: string): PeerPaths {
     ...replicaPaths(own),
     upper: replicaPaths(join(own, 'above')),
     replay: join(own, 'replay'),
+    blocks: join(own, 'blocks'),
     partial: join(own, 'partial'),
     worker: join(own, 'worker'),
     residuals: join(own, 'residuals'),

@@ -146,6 +146,8 @@ export type NewEvent =
       readonly step: number
       readonly loss: number
       readonly ms: number
+      readonly learningRate?: number
+      readonly gradientNorm?: number
     }
   /** A benchmark has measured how long a step with a whole batch takes. */
   | { readonly type: 'steps-timed'; readonly ms: number }
@@ -190,7 +192,7 @@ export type NewEvent =
   | { readonly type: 'report-failed'; readonly round: AssignmentId; readonly reason: string }
   /** This peer's addresses have changed. */
   | { readonly type: 'moved'; readonly addresses: readonly string[] }
-  | { readonly type: 'pause-requested'; readonly paused: boolean }
+  | { readonly type: 'pause-requested'; readonly paused: boolean | 'data' }
   /** This peer is asked to stop. If `together` is set, its possible successors stop too, so it hands nothing over. */
   | { readonly type: 'stop-requested'; readonly together: boolean; readonly reason?: string }
   /** The user of the peer named `by` stops the run on all machines. */

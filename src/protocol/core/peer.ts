@@ -265,7 +265,7 @@ function handleEvent(ctx: StepContext, event: PeerEvent): void {
       onBestStored(ctx, event.version, event.problem)
       return afterSavingBest(ctx)
     case 'stepped':
-      return onStepped(ctx, event.assignment, event.step, event.loss, event.ms)
+      return onStepped(ctx, event)
     case 'steps-timed':
       return sendToLeader(ctx, { type: 'benchmarked', of: 'steps', ms: event.ms })
     case 'download-timed':

@@ -182,6 +182,9 @@ export type Report =
       /** Nats per token, or per sample. */
       readonly loss: number
       readonly ms: number
+      /** Both are absent for a user's loop, and for a step without a gradient. The norm is that before clipping. */
+      readonly learningRate?: number
+      readonly gradientNorm?: number
     }
   | {
       readonly type: 'contributed'
@@ -237,8 +240,8 @@ export type Report =
       readonly reason: string
       readonly missing: readonly string[]
     }
-  /** A member's user has paused or continued it. Both the member and the leader report this. */
-  | { readonly type: 'paused'; readonly member: string; readonly paused: boolean }
+  /** A member pauses or continues, because of its user or else `forData`. Both the member and the leader report this. */
+  | { readonly type: 'paused'; readonly member: string; readonly paused: boolean; readonly forData?: true }
   /** This peer has archived its stage of the run, and follows the others into a later one. */
   | { readonly type: 'stage'; readonly stage: number }
   /** From here on, the run ends by a different rule from the one in its file. */

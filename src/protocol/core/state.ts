@@ -24,7 +24,11 @@ import type { Rejoined } from './ledger/manifest.js'
 import type { Address, LogPoint, Manifest } from './messages.js'
 
 /** The facts that a peer is given before its first event. Only its addresses change afterwards. */
+export type Pause = boolean | 'data'
+
 export interface PeerSetup {
+  /** Set if the dataset is streamed. */
+  readonly isStreamed?: boolean
   readonly self: {
     readonly id: PeerId
     readonly name: string
@@ -70,6 +74,8 @@ export interface PeerSetup {
   readonly parameters: number
   /** True if the run started from a trained model. */
   readonly isWarm?: boolean
+  /** Set if it goes on with that model's pretraining: the steps of this run's size that have been taken before. */
+  readonly priorSteps?: number
   /** The kind of data that a trained model is fine-tuned on; absent if the model has nothing to forget. */
   readonly newData?: 'answers' | 'text'
   /** How much the base model's linear layers amplify a random input. It scales the learning rate of adapters. */
@@ -349,8 +355,8 @@ interface Membership {
   readonly refusals: Readonly<Record<string, number>>
   /** Why this peer is stopping; false if it is not. It hands over its duties before it ends. */
   readonly leaving: string | false
-  /** Whether its user has paused its training. */
-  readonly paused: boolean
+  /** Whether its user has paused its training; `data` while it pauses because its data does not arrive. */
+  readonly paused: Pause
   /** The value of `setup.finishedBefore` until this peer finds a leader, which decides whether the run continues. */
   readonly finishedBefore: RunEnd | null
 }

@@ -53,6 +53,7 @@ function shardTooShortError(tokens: number, shards: number, context: number): Us
  * has no target, for example in the middle of a long prompt, the next window with a target is read instead.
  *
  * @param position local steps taken on the shard before this one
+ * @param firstRow the number of rows that an earlier run has read
  * @throws UserError if the shard is shorter than one sequence
  */
 export function batchOf(
@@ -63,13 +64,14 @@ export function batchOf(
   context: number,
   position: number,
   seed: number,
+  firstRow = 0,
 ): Int32Array {
   const { start, length } = shardAt(tokens.length, shardIndex, shards)
   if (length <= context) throw shardTooShortError(tokens.length, shards, context)
   const windows = Math.floor(length / context)
   const ids_BT1 = new Int32Array(batch * (context + 1))
   for (let row = 0; row < batch; row++) {
-    const sequenceIndex = position * batch + row
+    const sequenceIndex = firstRow + position * batch + row
     const epoch = Math.floor(sequenceIndex / windows)
     const offset = Math.floor(uniform(seed, stream.dataOffset, shardIndex, epoch) * length)
     const order = hash32(seed, stream.dataOrder, shardIndex, epoch)

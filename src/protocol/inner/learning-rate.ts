@@ -48,8 +48,8 @@ export function scheduledRate(
 
 /** Returns the learning rate of a step in a round. Steps count from 1. */
 export function rateAt(schedules: Schedules, round: PlannedRound, step: number): number {
-  const { shard, position, steps, plan } = round
-  if (plan === undefined) return scheduledRate(schedules, { shard, position: position + step - 1 })
+  const { shard, position, scheduled = position, steps, plan } = round
+  if (plan === undefined) return scheduledRate(schedules, { shard, position: scheduled + step - 1 })
   const { from, to, warmed, warmupSteps = schedules.inner.warmupSteps } = plan.rates
   const warm = Math.min(1, (warmed + step) / Math.max(1, warmupSteps))
   return warm * (from + (to - from) * Math.min(1, (step - 1) / steps))

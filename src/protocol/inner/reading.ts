@@ -10,7 +10,7 @@ import { recordAt, recordCount } from './sample-records.js'
 
 type Parts<Kind> = Readonly<Record<'train' | 'heldOut', Kind>>
 /** A corpus that is open for reading. */
-export type ReadableSplit = Parts<Tokens> & Pick<TokenSplit, 'sample' | 'packing'>
+export type ReadableSplit = Parts<Tokens> & Pick<TokenSplit, 'sample' | 'packing' | 'skipped'>
 
 /**
  * Chooses the data loader that suits the dataset.
@@ -18,12 +18,12 @@ export type ReadableSplit = Parts<Tokens> & Pick<TokenSplit, 'sample' | 'packing
  * @param rowLength the number of integers in a row: its tokens for text, or a sample's values plus its class
  */
 export function createDataLoader(
-  { sample, packing, ...parts }: ReadableSplit,
+  { sample, packing, skipped, ...parts }: ReadableSplit,
   rowLength: number,
   promptDropout?: number,
 ): DataLoader {
   if (packing !== undefined) return readConversations(parts.train, parts.heldOut, packing, promptDropout)
-  if (sample === undefined) return readText(parts, rowLength - 1)
+  if (sample === undefined) return readText(parts, rowLength - 1, skipped)
   const { train, heldOut } = parts
   // Sample records are views of memory, so they cannot come from a file.
   if (train instanceof Uint16Array && heldOut instanceof Uint16Array)
@@ -32,11 +32,15 @@ export function createDataLoader(
 }
 
 /** Reads plain text in rows of `context + 1` tokens, of which all but the first are targets. */
-function readText({ train, heldOut }: Parts<Tokens>, context: number): DataLoader {
+function readText(
+  { train, heldOut }: Parts<Tokens>,
+  context: number,
+  skipped: readonly number[] = [],
+): DataLoader {
   return {
     shardSizes: (shards) => shardSizes(train.length, shards, context),
     batch: (rows, shard, shards, position, seed) => {
-      return batchOf(train, shard, shards, rows, context, position, seed)
+      return batchOf(train, shard, shards, rows, context, position, seed, (skipped[shard] ?? 0) / context)
     },
     heldOut: (rows, batches) => heldOutBatches(heldOut, rows, context, batches),
   }

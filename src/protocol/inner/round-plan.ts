@@ -61,6 +61,8 @@ export interface RoundPlan {
 export interface PlannedRound extends Interval {
   readonly shard: number
   readonly plan?: RoundPlan
+  /** The round's position in the schedule of Eq. 3, if that is not its position in the data. */
+  readonly scheduled?: number
 }
 
 export const intervalsOf = ({ position, steps, plan }: Omit<PlannedRound, 'shard'>): readonly Interval[] =>
@@ -120,7 +122,7 @@ export function truncateRound<One extends PlannedRound>(round: One, taken: numbe
 export function remainderOfRound(
   round: PlannedRound & { readonly plan: RoundPlan },
   taken: number,
-): Required<PlannedRound> {
+): PlannedRound & { readonly plan: RoundPlan } {
   const { shard, steps, plan } = round
   const { from, to, warmed } = plan.rates
   const intervals = unread(round, taken)

@@ -61,6 +61,16 @@ export interface ValidationSize {
   readonly unit: 'conversations' | 'sequences' | 'samples'
 }
 
+/** A source of a streamed dataset, with its share of the training tokens. */
+export interface SourceShare {
+  readonly name: string
+  readonly share: number
+  /** The estimated number of its tokens. */
+  readonly tokens: number
+  /** Its subfolders or series of files, if it has a few. Their shares are estimated from their sizes. */
+  readonly parts: readonly { readonly name: string; readonly share: number }[]
+}
+
 export interface CorpusSummary {
   /** Path or name that the corpus was read from. */
   readonly source: string
@@ -85,6 +95,8 @@ export interface CorpusSummary {
    * when it is needed.
    */
   readonly isPart?: true
+  /** Set if the dataset is streamed. What `isPart` names was then counted in a sample. */
+  readonly sources?: readonly SourceShare[]
   /**
    * Share of the tokens that are learned, if others are only read, such as the questions in conversations.
    */

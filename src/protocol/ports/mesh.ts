@@ -3,6 +3,7 @@
 
 import type { Hash, PeerId, RunId, Version } from '../../base/ids.js'
 import type { Address, Channel, Manifest, Message, Topic } from '../core/messages.js'
+import type { Cursor } from '../inner/token-stream.js'
 import type { LinkEnd } from '../swarmfile/link-queues.js'
 import type { Refusal } from './admission.js'
 import type { HistoryAnswer, HistoryRequest, HistorySource } from './history.js'
@@ -56,6 +57,9 @@ export type BulkName =
   /** One shard or the validation set of a corpus that peers read by shards, in the same format. */
   | { readonly kind: 'shard'; readonly shard: number }
   | { readonly kind: 'held-out' }
+  /** The block of a streamed dataset that begins at this cursor, and the list of that dataset's files. */
+  | { readonly kind: 'block'; readonly shard: number; readonly cursor: Cursor }
+  | { readonly kind: 'file-list' }
   /** The run's `tokenizer.json`, if its tokenizer is not built in. */
   | { readonly kind: 'tokenizer' }
   /** The list of an external model's tensors. */

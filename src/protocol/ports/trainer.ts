@@ -6,6 +6,7 @@ import type { JudgedAnswers } from '../inner/exact-match.js'
 import type { ReplaySample } from '../inner/packed-row.js'
 import type { ReplaySetup } from '../inner/replay.js'
 import type { RoundPlan } from '../inner/round-plan.js'
+import type { TokenStream } from '../inner/token-stream.js'
 import type { AdapterConfig } from '../swarmfile/adapter-schema.js'
 import type { Packing } from '../swarmfile/genesis.js'
 import type { InnerConfig } from '../swarmfile/inner-schema.js'
@@ -30,6 +31,10 @@ export interface TokenSplit {
   readonly masksPrompts?: boolean
   /** Set if each conversation is read as a whole, and not in windows like other text. */
   readonly packing?: Packing
+  /** For each shard of plain text, the tokens that were read by the run that this one continues. */
+  readonly skipped?: readonly number[]
+  /** Set if the training tokens are streamed. `train` then only has a length, that of an epoch. */
+  readonly stream?: TokenStream
 }
 
 export interface SplitInMemory<Kind extends TokenArray = TokenArray> extends TokenSplit {
@@ -181,6 +186,8 @@ export interface Round {
   /** Expected, if the plan ends the round at a time. */
   readonly steps: number
   readonly plan?: RoundPlan
+  /** Its position in the schedule of Eq. 3, if that is not `position`. */
+  readonly scheduled?: number
   /** Seed for the order of the data; the run's seed by default. */
   readonly order?: number
   /** Set if only the time of the steps matters. The inner state then stays as it was. */
@@ -194,6 +201,8 @@ export interface StepProgress {
   readonly loss: number
   /** 0 if the step used no gradient. */
   readonly learningRate: number
+  /** Before clipping; absent if the step computed no gradient, or if the trainer does not tell. */
+  readonly gradientNorm?: number
   readonly ms: number
 }
 

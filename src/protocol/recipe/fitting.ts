@@ -94,6 +94,15 @@ export const withAggregation = (run: RunConfig, listedClusters: number): RunConf
     ? withValues(run, { 'outer.aggregate': run.outer.aggregate ?? true })
     : run
 
+/** Models of this size train on GPUs, which would wait for seconds in every round while the update is encoded and sent. */
+const minOverlapParameters = 2 ** 24
+
+/** Turns on overlap by default for a large model that is trained as a whole. */
+export const withOverlap = (run: RunConfig, parameters: number): RunConfig =>
+  run.adapter === undefined && parameters >= minOverlapParameters && allows(run, 'overlap')
+    ? withValues(run, { 'inner.overlap': run.inner.overlap ?? true })
+    : run
+
 /**
  * Whether the recipe decides about replay. Only the founder has `warmStart`, so the other sites of a federated run
  * never decide, and keep the founder's setting even if the run has no replay.

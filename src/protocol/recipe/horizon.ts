@@ -11,6 +11,8 @@ export interface RunPosition {
   readonly steps: number
   readonly tokensPerStep: number
   readonly epochPlan?: EpochPlan
+  /** The steps of the run that this one continues. Both then count as one run. */
+  readonly priorSteps?: number
   /** The elapsed and remaining time, or null if the run has no time limit. */
   readonly time: { readonly elapsedMs: number; readonly leftMs: number } | null
 }
@@ -41,7 +43,7 @@ export const roundsLeft = ({ done, perRound }: Horizon): number => Math.max(0, 1
 export function horizonOf(
   { inner: { scheduleSteps } }: Pick<RunConfig, 'inner'>,
   stop: StopConfig,
-  { version, steps, tokensPerStep, epochPlan, time }: RunPosition,
+  { version, steps, tokensPerStep, epochPlan, time, priorSteps = 0 }: RunPosition,
   increment: RoundIncrement,
 ): Horizon | null {
   const limit = (by: Horizon['by'], done: number, each: number, all?: number): Horizon[] =>
@@ -56,5 +58,8 @@ export function horizonOf(
       ? []
       : limit('time', time.elapsedMs, increment.ms ?? 1, Math.max(1, time.elapsedMs + time.leftMs))),
   ]
-  return limits.sort((a, b) => roundsLeft(a) - roundsLeft(b))[0] ?? null
+  const nearest = limits.sort((a, b) => roundsLeft(a) - roundsLeft(b)).at(0)
+  if (nearest === undefined || priorSteps === 0) return nearest ?? null
+  const prior = (priorSteps * nearest.perRound) / increment.steps
+  return { ...nearest, done: (prior + nearest.done) / (prior + 1), perRound: nearest.perRound / (prior + 1) }
 }

@@ -48,6 +48,8 @@ export interface ModelFacts {
   readonly tokensPerStep: number
   /** Whether the run started from a trained model. */
   readonly isWarm?: boolean
+  /** Set if the run goes on with that model's pretraining, on the tokens that follow. */
+  readonly priorSteps?: number
   /** The kind of data in a fine-tune. It is undefined if the initial model has no knowledge that it could forget. */
   readonly newData?: 'answers' | 'text'
   /** How much the frozen linear layers amplify a random input; undefined if the founder has not measured it. */
@@ -368,7 +370,7 @@ export function innerRate(modelFacts: ModelFacts, length: number, machines = 1):
       byLength *
       clamp((machines * tokensPerStep) / referenceRun.tokens, 1 / 8, 64) ** powers.tokens *
       (run.inner.method === 'muon' ? 1 : rateFactors.adamw) *
-      (isWarm ? rateFactors.warm : 1),
+      (isWarm && modelFacts.priorSteps === undefined ? rateFactors.warm : 1),
   )
   return run.model.kind === 'own' ? Math.min(rate, maxCustomModelRate) : rate
 }
@@ -467,6 +469,19 @@ export function ratesBetween(
   )
   return { from, to }
 }
+
+/** A learning rate that has decayed rises again over this share of the steps that were left then. */
+const rewarmShare = 0.1
+
+/**
+ * Limits a learning rate after the run was extended, or at the start of a run that continues another. The model has
+ * settled at the rate `from`, and a jump would undo that.
+ *
+ * @param done the share of the run that is complete
+ * @param since the share that was complete when it was extended
+ */
+export const rewarmed = (rate: number, from: number, done: number, since: number): number =>
+  Math.min(rate, from + (rate - from) * clamp((done - since) / (rewarmShare * (1 - since)), 0, 1))
 
 export const hasSameWorkers = (a: Tuning, b: Tuning): boolean =>
   a.bufferSize === b.bufferSize && a.machines === b.machines

@@ -1,5 +1,6 @@
 // The schema of the training data and its tokenizer.
 import * as z from 'zod'
+import { corpusOf } from './mixture.js'
 import { count } from './values.js'
 
 /** Models have up to five tokens that end a text. */
@@ -39,12 +40,22 @@ export const chatFactsSchema = z.object({
 
 export type ChatFacts = z.infer<typeof chatFactsSchema>
 
+const sourceList = z.array(z.strictObject({ path: z.string().min(1), weight: z.number().positive() })).min(1)
+
+/** A list becomes a string. Unlike `transform`, `overwrite` leaves the key's default in the manual. */
+const corpusSchema = z
+  .union([z.string(), sourceList], {
+    error: 'write a path, or a list such as [{ path: web, weight: 0.7 }, { path: books, weight: 0.3 }]',
+  })
+  .overwrite((given) =>
+    Array.isArray(given) ? corpusOf(given.map(({ path: corpus, weight }) => ({ corpus, weight }))) : given,
+  ) as z.ZodType<string>
+
 export const dataSchema = z.strictObject({
-  corpus: z
-    .string()
+  corpus: corpusSchema
     .default('builtin')
     .describe(
-      'The dataset: `builtin`; a path or pattern for text, documents, tables, JSON or Parquet files, optionally compressed with gzip or zstd; `hf://OWNER/NAME` for a Hugging Face dataset; for a resnet, a folder with CIFAR-10 or MNIST.',
+      'The dataset: `builtin`; a path or pattern for text, documents, tables, JSON or Parquet files, optionally compressed with gzip or zstd; `hf://OWNER/NAME` for a Hugging Face dataset; files of token ids; several of these with weights, as `web=0.7,books=0.3` or as a list of `{ path, weight }`; for a resnet, a folder with CIFAR-10 or MNIST.',
     ),
   at: z
     .literal('home')
@@ -147,10 +158,9 @@ export const dataSchema = z.strictObject({
     .optional()
     .describe("Special tokens. `--from` takes them from the model's files, and exports keep them."),
   tokens: count
-    .max(2 ** 32)
     .optional()
     .describe(
-      'Number of tokens to train on, the same from each shard; each peer then reads only the shards that it trains on. Defaults to 100,000,000 for a dataset of more than 1 GiB.',
+      'Streams the dataset, whatever its size, and counts this many tokens as an epoch. A run that goes on beyond them reads unseen tokens for as long as there are any. By default an epoch is the whole dataset, or at most 100,000,000 tokens with `epochs: auto`. Conversations are not streamed: only this many tokens of them are read, by default 100,000,000 of a dataset over 1 GiB.',
     ),
   heldOut: z
     .number()

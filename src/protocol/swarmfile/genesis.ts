@@ -65,6 +65,14 @@ const dataManifestSchema = z.strictObject({
     .describe(
       'Set if each peer reads only the shards that it trains on, so that no peer can provide the whole corpus.',
     ),
+  stream: z
+    .strictObject({
+      heldOut: contentSchema.describe('Hash of the held-out token ids.'),
+      blockTokens: count.describe('Length of the blocks in which shards are read.'),
+      tokens: count.describe('Estimated number of training tokens in all files.'),
+    })
+    .optional()
+    .describe('Set if the dataset is streamed. `content` is then the hash of the list of its files.'),
   rules: z
     .literal([2, 3, 4, 5, 6])
     .optional()
@@ -106,6 +114,11 @@ const dataManifestSchema = z.strictObject({
     .describe('Shape of a sample, if the corpus consists of samples with classes.'),
 })
 
+/** For each shard, the tokens to skip: from its beginning, or in a stream from the `places` of a cursor. */
+export const readingSchema = z.array(
+  z.strictObject({ tokens: z.int().nonnegative(), places: z.array(z.int().nonnegative()).optional() }),
+)
+
 const genesisSchema = z.strictObject({
   /** Version of this object's layout. */
   format: z.literal(1),
@@ -128,6 +141,10 @@ const genesisSchema = z.strictObject({
     .literal(true)
     .optional()
     .describe('Set if these parameters were trained on the same data, or not at all.'),
+  reading: readingSchema
+    .optional()
+    .describe('Set if the run goes on where that of these parameters stopped reading.'),
+  priorTokens: z.int().nonnegative().optional().describe('The tokens that those parameters were trained on.'),
   warmStartFrom: z
     .string()
     .optional()
@@ -177,12 +194,19 @@ export type Start = Pick<
   | 'weightGain'
   | 'allowsInt8'
   | 'nothingToForget'
+  | 'reading'
+  | 'priorTokens'
   | 'tensors'
 >
 
 /** The length of a run's training text, for records. Samples are not counted in tokens. */
 export const textLengthOf = ({ run, data: { sample, trainTokens } }: Genesis) =>
   sample || isLoop(run) ? {} : { trainTokens }
+
+/** The cursors from which the shards of a stream are reached. The blocks that the earlier run has read come before block 0. */
+export const originsOf = ({ data: { stream }, reading }: Pick<Genesis, 'data' | 'reading'>) =>
+  stream &&
+  reading?.map(({ places = [], tokens }) => ({ places, block: 0 - Math.ceil(tokens / stream.blockTokens) }))
 
 /** The text that is hashed; it does not depend on the order of keys. */
 export const genesisText = (genesis: Genesis): string => canonicalJson(genesis)

@@ -43,7 +43,7 @@ export const innerSchema = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      "Whether to overlap communication with training: a worker keeps training while its contribution is in transit, and adds the others' progress when it arrives. It needs the recipe's timed rounds, and memory for up to four more copies of the parameters. The recipe turns it on for adapters.",
+      "Whether to overlap communication with training: a worker keeps training while its contribution is in transit, and adds the others' progress when it arrives. It needs the recipe's timed rounds, and memory for up to four more copies of the parameters. The recipe turns it on for adapters, and for models of 17M parameters or more.",
     ),
   learningRate: positive.default(3e-3).describe('Peak learning rate of the schedule (Eq. 3).'),
   minLearningRate: z

@@ -33,6 +33,7 @@ import {
 } from './fields.js'
 import { manifestSchema } from './manifest.js'
 import { siteDatasetSchema, siteLossesSchema } from './sites.js'
+import { bookmarkSchema, streamOrderSchema } from './stream.js'
 
 const rate = z.number().nonnegative()
 
@@ -137,6 +138,8 @@ const assignmentSchema = z
     steps: whole,
     /** The round's data, learning rates and duration. Set in runs with a recipe. */
     plan: planSchema.optional(),
+    /** Set if the dataset is streamed. */
+    stream: streamOrderSchema.optional(),
     /** The fragment of the parameters to send; absent if all parameters are sent at once. */
     fragment: whole.optional(),
     /** The time allowed for the round. As this is a duration, a new leader restarts the clock. */
@@ -181,6 +184,8 @@ const appliedRoundSchema = z.strictObject({
   loss: z.number(),
   /** How far the round moved the parameters; absent in old ledgers. */
   moved: movedSchema.optional(),
+  /** Where the round ended in a streamed shard. */
+  bookmark: bookmarkSchema.optional(),
 })
 
 const entry = <Kind extends string, Fields extends z.ZodRawShape>(kind: Kind, fields: Fields) =>
@@ -316,8 +321,9 @@ const entrySchemas = [
   entry('limit', { stop: stopSchema }),
   // Records the settings that the recipe has chosen. They hold until the next such entry.
   entry('tune', { tuning: tuningSchema, reason: entryText }),
-  // Records that a user has paused or continued a member. A paused member gets no rounds, but keeps its other duties.
-  entry('pause', { peer: peerIdSchema, paused: z.boolean() }),
+  // Records that a member pauses or continues, because of its user or while it waits for its data. A paused member gets
+  // no rounds, but keeps its other duties.
+  entry('pause', { peer: peerIdSchema, paused: z.boolean(), forData: z.literal(true).optional() }),
   // Records the benchmark of a member without rounds, in whole batches per second. It replaces all earlier speeds.
   entry('speed', { peer: peerIdSchema, speed }),
   // Sets a worker's share of a batch from its next round on. A share of 0 puts the worker on standby.

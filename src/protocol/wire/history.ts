@@ -41,7 +41,7 @@ const fields = {
   voters: { voters: z.array(name), next: z.array(name).nullable(), reason },
   joined: { ...member, replica: flag },
   left: { ...member, reason },
-  paused: { member: name, paused: flag },
+  paused: { member: name, paused: flag, forData: z.literal(true).optional() },
   assigned: {
     assignment,
     worker: name,

@@ -150,8 +150,8 @@ const toLeader = [
     step: whole,
     /** A site repeats its latest loss here, in case its `validated` message was lost or the leader has changed. */
     validated: z.strictObject({ version: whole, loss: z.number() }).optional(),
-    /** Set if the user has paused the sender, which then wants no rounds. */
-    paused: z.literal(true).optional(),
+    /** Set if the sender wants no rounds, because its user has paused it or because it waits for its data. */
+    paused: z.literal([true, 'data']).optional(),
     ...turnRequest,
   }),
   // Asks for admission. The leader answers with `welcome` or `turned-away`, and any other peer with `redirect`.

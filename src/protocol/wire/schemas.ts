@@ -4,6 +4,7 @@ import * as z from 'zod'
 import { type BulkName, type Hello, type HelloAnswer, maxFillerBytes } from '../ports/mesh.js'
 import { CONTROL_CAP_BYTES } from './codec.js'
 import { addressesSchema, exactly, hashSchema, name, peerIdSchema, runIdSchema, whole } from './fields.js'
+import { cursorSchema } from './stream.js'
 
 export { messageSchema } from './messages.js'
 
@@ -37,6 +38,8 @@ export const bulkNameSchema = exactly<BulkName>()(
     z.strictObject({ kind: z.literal('corpus') }),
     z.strictObject({ kind: z.literal('shard'), shard: whole }),
     z.strictObject({ kind: z.literal('held-out') }),
+    z.strictObject({ kind: z.literal('block'), shard: whole, cursor: cursorSchema }),
+    z.strictObject({ kind: z.literal('file-list') }),
     z.strictObject({ kind: z.literal('tokenizer') }),
     z.strictObject({ kind: z.literal('tensors') }),
     z.strictObject({ kind: z.literal('filler'), bytes: z.int().positive().max(maxFillerBytes) }),

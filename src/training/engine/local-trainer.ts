@@ -11,6 +11,7 @@ import type { ReplaySample } from '../../protocol/inner/packed-row.js'
 import { createDataLoader } from '../../protocol/inner/reading.js'
 import { placeholderSample, withReplay } from '../../protocol/inner/replay.js'
 import { dataAt, maxSteps, positionAt, shouldContinue } from '../../protocol/inner/round-plan.js'
+import { StreamedBatches } from '../../protocol/inner/token-stream.js'
 import { isLarge } from '../../protocol/outer/memory.js'
 import {
   type BatchProgress,
@@ -58,6 +59,7 @@ interface StepResult {
   /** Null if the step computed no gradient. */
   readonly loss: number | null
   readonly learningRate: number
+  readonly norm?: number
   /** Only set if the round sends a gradient. */
   readonly gradient: Float32Array | null
 }
@@ -93,6 +95,8 @@ export function dataOf(
 export class LocalTrainer {
   readonly #size: number
   readonly #data: DataLoader
+  /** Null unless the training data is streamed. */
+  readonly #streamed: StreamedBatches | null
   readonly #pace: Pace
   readonly #state: TrainingState
   /** The buffer for the parameters in inference. ONNX Runtime does not accept shared memory for it. */
@@ -112,6 +116,9 @@ export class LocalTrainer {
     this.#size = model.layout.size
     const placeholders = setup.replay ? [placeholderSample(setup.replay)] : []
     this.#data = dataOf(model, setup, () => this.#replayed ?? placeholders)
+    const { stream } = setup.tokens
+    const shape = { batch: setup.inner.batch, context: model.rowLength - 1 }
+    this.#streamed = stream === undefined ? null : new StreamedBatches(stream, shape, setup.seed)
     this.#pace = new Pace(setup, performance.now())
     this.#state = new TrainingState(this.#size, large)
   }
@@ -145,7 +152,10 @@ export class LocalTrainer {
     this.#checkSize(theta, 'theta')
     const begin = (engine: Engine) => engine.train(theta, freshInner(this.#size))
     return this.#on('the calibration', begin, async (session) => {
-      const tokens = this.#batch(0, 0)
+      // A stream may have no data yet. A step takes as long on zeros.
+      const tokens = this.#streamed
+        ? new Int32Array(this.setup.inner.batch * this.model.rowLength)
+        : this.#batch(0, 0)
       const operations = this.model.operations * this.setup.inner.batch
       const times: number[] = []
       while (!isCalibrated(times, this.engine.name, operations)) {
@@ -214,7 +224,7 @@ export class LocalTrainer {
         const step = ++steps
         if (control.isAborted()) throw new RoundAborted(`aborted before step ${step} of ${round.steps}`)
         const start = performance.now()
-        const { loss, learningRate, gradient } = await this.#step(session, round, step, batches)
+        const { loss, learningRate, norm, gradient } = await this.#step(session, round, step, batches)
         const ownMs = performance.now() - start
         const sleepMs = this.#pace.sleepMs(ownMs, performance.now(), round.plan?.batch?.cost)
         if (sleepMs > 0) await control.sleep(sleepMs)
@@ -223,7 +233,13 @@ export class LocalTrainer {
         emulatedMs += ms - ownMs
         sent = gradient
         if (loss !== null) losses.push(loss)
-        control.onStep({ step, loss: losses[losses.length - 1], learningRate, ms })
+        control.onStep({
+          step,
+          loss: losses[losses.length - 1],
+          learningRate,
+          ...(norm !== undefined && { gradientNorm: norm }),
+          ms,
+        })
         if (control.isCutShort?.()) break
       }
       if (control.isAborted()) throw new RoundAborted('aborted after the last step')
@@ -336,19 +352,21 @@ export class LocalTrainer {
       await session.pull(await this.#state.whole(round.theta), given.share)
       return { loss: null, learningRate: 0, gradient: null }
     }
-    const tokens = batches.take(step)
+    const next = positionAt(round, Math.min(step + 1, maxSteps(round)))
+    const tokens =
+      (await this.#streamed?.batchAt(round.shard, positionAt(round, step), next)) ?? batches.take(step)
     if (given.kind === 'gradient') {
       const { gradient, ...metrics } = await session.gradient(tokens)
       requireFinite(metrics, round, step)
       clip(gradient, metrics.norm, this.setup.inner.clip)
-      return { loss: metrics.loss, learningRate: 0, gradient }
+      return { ...metrics, learningRate: 0, gradient }
     }
     const { learningRate } = given
     const metrics = await session.step(tokens, learningRate, round.plan?.adamw, () => {
-      if (step < maxSteps(round)) batches.prefetch(step + 1)
+      if (step < maxSteps(round) && this.#streamed === null) batches.prefetch(step + 1)
     })
     requireFinite(metrics, round, step)
-    return { loss: metrics.loss, learningRate, gradient: null }
+    return { ...metrics, learningRate, gradient: null }
   }
 
   #batch(shard: number, place: number, order = this.setup.seed): Int32Array {

@@ -1,11 +1,14 @@
 // A model of transformers as a trainer. Its program has to run before the run exists, and does all the computing, so
 // the rounds are driven from the main thread.
+
 import { setTimeout as pause } from 'node:timers/promises'
 import { SerialQueue } from '../../base/serial-queue.js'
+import type { TokenArray } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import { type Vector, whileKept } from '../../base/vectors.js'
 import { maxConsecutiveFailures } from '../../protocol/core/deadlines.js'
 import type { ModelTrainer, TrainerSetup } from '../../protocol/ports/trainer.js'
+import { RoundAborted } from '../../protocol/ports/trainer.js'
 import { type Engine, infoOf, type Recovery } from '../engine/engine.js'
 import { EngineInUse } from '../engine/engine-in-use.js'
 import { emptiestGpu, unusedGpusAdvice } from '../engine/gpus.js'
@@ -52,17 +55,31 @@ export async function transformersTrainer(
     },
   })
   const first = reviving(await open().catch(explained))
+  let running = new AbortController()
+  const { stream } = setup.tokens
+  const tokensOf = (shard: number, block: number) =>
+    new Promise<TokenArray>((resolve, reject) => {
+      const { signal } = running
+      const giveUp = () => reject(new RoundAborted('aborted while it waited for its data'))
+      signal.addEventListener('abort', giveUp)
+      stream!
+        .tokensOf(shard, block)
+        .then(resolve, reject)
+        .finally(() => signal.removeEventListener('abort', giveUp))
+    })
   const local = new LocalTrainer(
     new EngineInUse(first, open, warn),
     { ...model, kind: 'transformers', operations: 0, text: { context: model.predictions } },
-    setup,
+    {
+      ...setup,
+      tokens: { ...setup.tokens, stream: stream && { blockTokens: stream.blockTokens, tokensOf } },
+    },
     () => program.isClosed,
   )
 
   const turns = new SerialQueue()
   const inTurn = <Result>(theta: Vector, work: () => Promise<Result>) =>
     whileKept(theta, () => turns.take(work))
-  let running = new AbortController()
   return {
     info: infoOf(first, model),
     initial: () => torch.fetch({ do: 'write' }, new Float32Array(model.layout.size)).catch(explained),

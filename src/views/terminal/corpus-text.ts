@@ -1,5 +1,6 @@
 // Describes how a text was read: in a few lines when a run starts, and in detail for `skein data`.
 
+import { sum } from '../../base/statistics.js'
 import type { CorpusSummary, LeftOut, UnusedPart } from '../../protocol/ports/corpus-summary.js'
 import type { RunRecord } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
@@ -19,7 +20,10 @@ export function textLines(
   const texts = isPart || documents === 0 ? '' : `${several(documents, 'document')}; `
   const formats = look.files.length === 0 ? '' : ` (${formatsOf(look)})`
   return [
-    `reads ${clean(source)}${formats}: ${texts}${count(trainTokens)} tokens to train on, ${count(heldOutTokens)} held out`,
+    look.sources === undefined
+      ? `reads ${clean(source)}${formats}: ${texts}${count(trainTokens)} tokens to train on, ${count(heldOutTokens)} held out`
+      : `streams ${clean(source)}: ${streamWords(look)}`,
+    ...shareLines(look).map((line) => `takes ${line}`),
     ...validationWords(look).map((words) => `holds out ${words}`),
     ...(learned === undefined ? [] : [`learns only the answers, ${percent(learned)} of the tokens`]),
     // The beginning of a conversation shows little but the chat template.
@@ -56,19 +60,20 @@ function builtinLines(record: RunRecord): readonly string[] {
 /** All facts as names and values, for a table. */
 export function textFacts(look: CorpusSummary): readonly (readonly [name: string, value: string])[] {
   const { documents, trainTokens, heldOutTokens, heldOutFiles, unknown, isPart, learned } = look
-  const [first = isPart ? 'nothing of the validation set' : 'nothing', ...others] = leftOutLines(look)
+  const [first = isPart ? `nothing of ${partWords(look)}` : 'nothing', ...others] = leftOutLines(look)
   const share = heldOutTokens / (trainTokens + heldOutTokens)
   return [
-    ['read', formatsOf(look)],
+    ['read', `${look.sources === undefined ? '' : 'streamed; the sample is from '}${formatsOf(look)}`],
     ...kindFacts(look),
     [
       'documents',
-      `${count(documents)}${isPart ? ' in the validation set' : ''}; ${bytes(look.bytes)}${isPart ? ' in total' : ''}`,
+      `${count(documents)}${isPart ? ` in ${partWords(look)}` : ''}; ${bytes(look.bytes)}${isPart ? ' in total' : ''}`,
     ],
     [
       'tokens',
-      `${count(trainTokens)} to train on, ${count(heldOutTokens)} held out (${percent(share)})${heldOutWords(heldOutFiles)}`,
+      `${look.sources === undefined ? `${count(trainTokens)} to train on, ${count(heldOutTokens)} held out (${percent(share)})` : streamWords(look)}${heldOutWords(heldOutFiles)}`,
     ],
+    ...shareLines(look).map((line, i) => [i === 0 ? 'shares' : '', line] as const),
     ...validationWords(look).map((words) => ['held out', words] as const),
     ...(learned === undefined
       ? []
@@ -77,6 +82,24 @@ export function textFacts(look: CorpusSummary): readonly (readonly [name: string
     ['left out', first],
     ...others.map((line) => ['', line] as const),
   ]
+}
+
+const partWords = ({ sources }: Pick<CorpusSummary, 'sources'>): string =>
+  sources === undefined ? 'the validation set' : 'a sample'
+
+const roughly = (tokens: number): string => `about ${count(Number(tokens.toPrecision(2)))} tokens`
+
+const streamWords = ({ sources = [], heldOutTokens }: CorpusSummary): string =>
+  `${roughly(sum(sources.map(({ tokens }) => tokens)))} to train on, ${count(heldOutTokens)} held out`
+
+/** The shares of the training tokens that come from each source, and from its parts. */
+function shareLines({ sources = [] }: CorpusSummary): readonly string[] {
+  const from = (share: number, name: string) => `${(100 * share).toFixed(1)} % from ${clean(name)}`
+  return sources.flatMap(({ name, share, tokens, parts }) => {
+    const ofParts = parts.map((part) => from(part.share, part.name))
+    if (sources.length === 1) return ofParts
+    return `${from(share, name)}, which has ${roughly(tokens)}${parts.length > 0 ? ` (${ofParts.join(', ')})` : ''}`
+  })
 }
 
 function validationWords({ validationFiles }: CorpusSummary): readonly string[] {
@@ -110,11 +133,11 @@ const excerptOf = ({ example }: CorpusSummary): string => {
 
 /** The account of what is not learned, one reason per line. */
 export function leftOutLines(
-  look: Pick<CorpusSummary, 'leftOut' | 'blank' | 'dropped' | 'unused' | 'noise' | 'isPart'>,
+  look: Pick<CorpusSummary, 'leftOut' | 'blank' | 'dropped' | 'unused' | 'noise' | 'isPart' | 'sources'>,
 ): readonly string[] {
   const { leftOut, blank, dropped = [], unused = [], noise = [], isPart } = look
   const rows = (many: number, what: string) =>
-    `${several(many, what)}${isPart ? ' of the validation set' : ''}`
+    `${several(many, what)}${isPart ? ` of ${partWords(look)}` : ''}`
   const unusedWords = (alike: readonly UnusedPart[]) => {
     const counts = alike.map((part) => part.count)
     const most = Math.max(...counts)

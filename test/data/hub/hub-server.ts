@@ -5,6 +5,11 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import type { HubEndpoint } from '../../../src/data/hub/endpoint.js'
 
+export interface GeneratedFile {
+  readonly bytes: number
+  read(start: number, end: number): Uint8Array
+}
+
 export interface MadeDataset {
   /** `owner/name`. */
   readonly name: string
@@ -12,6 +17,8 @@ export interface MadeDataset {
   /** Commits by branch or tag. */
   readonly revisions: Readonly<Record<string, string>>
   readonly files: Readonly<Record<string, string | Uint8Array>>
+  /** Further files, which are made up as they are requested, because they are too large to keep. */
+  readonly generated?: ReadonlyMap<string, GeneratedFile>
   /** Metadata of its card. */
   readonly card?: unknown
   /**
@@ -61,6 +68,10 @@ export class HubServer {
   readonly named: string[] = []
   /** Number of requests of any kind. */
   requests = 0
+  /** Number of bytes of files that were sent. */
+  sent = 0
+  /** While this is set, every answer is 503. */
+  isDown = false
   /** Number of downloads to cut off before they are complete. */
   broken = 0
   /** Ranges that start before this byte are never cut off. */
@@ -89,6 +100,7 @@ export class HubServer {
 
   #answer({ method, url = '', headers }: IncomingMessage, response: ServerResponse): void {
     this.requests += 1
+    if (this.isDown) return void response.writeHead(503).end()
     const busy = this.busy.shift()
     if (busy !== undefined) return void response.writeHead(...busy).end()
     const { name, token } = this.dataset
@@ -109,13 +121,17 @@ export class HubServer {
     if (what === 'tree' && hashes !== undefined) return refuse(404, '')
     if (what === 'tree')
       return this.#list(response, pathname, Number(searchParams.get('cursor') ?? 0), isShutOut)
+    const generated = this.dataset.generated?.get(path.join('/'))
+    if (generated !== undefined) return this.#give(response, generated, headers.range)
     const file = this.dataset.files[path.join('/')]
     if (file === undefined) return refuse(404, 'Entry not found')
     if (isShutOut) return refuse(401, 'Please log in.')
-    if (method !== 'HEAD') return this.#give(response, Buffer.from(file), headers.range)
+    const content = Buffer.from(file)
+    const read = (start: number, end: number) => content.subarray(start, end)
+    if (method !== 'HEAD') return this.#give(response, { bytes: content.length, read }, headers.range)
     this.named.push(path.join('/'))
     const etag = `"${hashes?.(file)}"`
-    response.writeHead(200, { etag, 'content-length': Buffer.from(file).length }).end()
+    response.writeHead(200, { etag, 'content-length': content.length }).end()
   }
 
   #commitOf(revision: string): string | undefined {
@@ -151,21 +167,25 @@ export class HubServer {
         ...(this.dataset.large?.test(path) && { lfs }),
       }
     })
-    const next = `<${this.endpoint}${pathname}?cursor=${start + PAGE}>; rel="next"`
-    const more = start + PAGE < entries.length ? { link: next } : {}
+    for (const [path, { bytes }] of this.dataset.generated ?? [])
+      entries.push({ type: 'file', path, oid: gitHash(path), size: bytes })
+    const page = this.dataset.generated === undefined ? PAGE : 1_000
+    const next = `<${this.endpoint}${pathname}?cursor=${start + page}>; rel="next"`
+    const more = start + page < entries.length ? { link: next } : {}
     response
       .writeHead(200, { 'content-type': 'application/json', ...more })
-      .end(JSON.stringify(entries.slice(start, start + PAGE)))
+      .end(JSON.stringify(entries.slice(start, start + page)))
   }
 
-  #give(response: ServerResponse, content: Buffer, range: string | undefined): void {
-    const [first, last] = (range?.slice('bytes='.length) ?? `0-${content.length - 1}`).split('-').map(Number)
-    const part = content.subarray(first, last + 1)
+  #give(response: ServerResponse, { bytes, read }: GeneratedFile, range: string | undefined): void {
+    const [first, last] = (range?.slice('bytes='.length) ?? `0-${bytes - 1}`).split('-').map(Number)
+    const part = read(first, Math.min(bytes, last + 1))
+    this.sent += part.length
     const isProbe = range === 'bytes=0-0'
     response.writeHead(range === undefined ? 200 : 206, {
       etag: '"made"',
       'content-length': part.length,
-      'content-range': `bytes ${first}-${last}/${content.length}`,
+      'content-range': `bytes ${first}-${last}/${bytes}`,
     })
     if (isProbe) return void response.end(part)
     this.ranges.push(`${first}-${last}`)

@@ -44,7 +44,12 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
   [/--python PYTHON/, { needs: 'hivemind or TRL, and up to an hour' }],
   [/python (test|peers)\//, { needs: 'a clone, and TRL or minutes' }],
   [/npx mocha/, { needs: 'half an hour; test:long runs it with fewer seeds' }],
-  [/--corpus hf:/, { needs: 'a data set of gigabytes from Hugging Face' }],
+  [
+    /^skein up --resume --out runs\/pretrain|^(skein export|lm_eval|tensorboard) .*runs\/pretrain/,
+    { needs: 'a run on C4' },
+  ],
+  [/^skein plan pretrain/, { append: '--on-paper' }],
+  [/(--corpus|^skein data) hf:/, { needs: 'a data set of gigabytes from Hugging Face' }],
   [/^npm ci && npm pack$|^npm install -g /, inClone({})],
   [/npm start$/, inClone({ append: `-- ${few}` })],
   // Types, lint, layers and one test file.

@@ -75,10 +75,9 @@ describe('Ready-made swarms', () => {
     })
     assert.deepEqual(
       trained,
-      ['crowd', 'finetune', 'hierarchy', 'own-model', 'race', 'solo', 'trio', 'two-clusters'].map((name) => [
-        `${name}.yaml`,
-        'int4',
-      ]),
+      ['crowd', 'finetune', 'hierarchy', 'own-model', 'pretrain', 'race', 'solo', 'trio', 'two-clusters'].map(
+        (name) => [`${name}.yaml`, 'int4'],
+      ),
     )
   })
 })

@@ -1,4 +1,4 @@
-// Reads the event files of a report with TensorBoard's own reader, which also verifies their checksums.
+// Reads the event files of a run and of a report with TensorBoard's own reader, which also verifies their checksums.
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
@@ -17,6 +17,34 @@ print(json.dumps({run: {tag: points(run, tag) for tag in tags["scalars"]} for ru
 describe('TensorBoard', () => {
   const place = new Workplace()
   after(() => place.remove())
+
+  it('reads what a peer writes while it trains', async () => {
+    const { code, stderr } = await place.run(
+      'up',
+      'solo',
+      '--set',
+      'run.model.preset=nano',
+      '--stop-after',
+      '2',
+      '--out',
+      'live',
+    )
+    assert.equal(code, 0, stderr)
+    const { wren } = JSON.parse(runPython(['-c', reader, 'live/tensorboard'], place.folder))
+    for (const metric of [
+      'training_loss',
+      'validation_loss',
+      'learning_rate',
+      'gradient_norm',
+      'tokens_per_second',
+    ]) {
+      const [, tokens, value] = wren[`${metric}/by_tokens`].at(-1)
+      assert.ok(
+        tokens === 8 * 32 * wren[`${metric}/by_steps`].at(-1)[1] && tokens > 0 && Number(value) > 0,
+        metric,
+      )
+    }
+  })
 
   it('reads the curves of each run by time, steps and tokens', async () => {
     writeRun(join(place.folder, 'a'), { losses: [5, 4.5, 3] })

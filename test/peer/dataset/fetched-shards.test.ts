@@ -17,12 +17,12 @@ import { endless, Nest, tinySwarm } from '../peers.js'
 import { withFolder } from '../store/folders.js'
 
 const allOf = (tokens: TokenSplit['train']) => openTokens(tokens).subarray(0, tokens.length)
-const data = { shards: 4, heldOut: 0.1, tokens: 4_000 }
+const data = { shards: 4, heldOut: 0.1, tokens: 20_000 }
 const lines = Array.from({ length: 900 }, (_, i) =>
-  JSON.stringify({ text: `goose ${i % 7} follows ${i % 5}.` }),
+  JSON.stringify({ prompt: `${i}?`, completion: `${i + 1}.` }),
 )
 
-describe('A run whose corpus is read by shards', () => {
+describe('A run whose conversations are read by shards', () => {
   const nest = new Nest(8)
   beforeEach(() => nest.open())
   afterEach(() => nest.close())

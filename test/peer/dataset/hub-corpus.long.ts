@@ -14,6 +14,11 @@ const lines = (bird: string) =>
     JSON.stringify({ text: `${bird} ${i % 7} follows ${bird} ${i % 5}.` }),
   ).join('\n')
 
+const chats = (bird: string) =>
+  Array.from({ length: 500 }, (_, i) =>
+    JSON.stringify({ prompt: `${bird[0]}${i}?`, completion: `${i + 1}.` }),
+  ).join('\n')
+
 describe('A run on a dataset from Hugging Face', () => {
   const files = { 'train.jsonl': lines('goose'), 'validation.jsonl': lines('heron') }
   const server = new HubServer({ name: 'geese/stories', revisions: { main: commit }, files })
@@ -53,9 +58,9 @@ describe('A run on a dataset from Hugging Face', () => {
     assert.equal((await nest.start({ ...anser, resume: true }).ended).kind, 'finished')
   })
 
-  it('fetches the shards for its rounds, and no others', async () => {
+  it('fetches the shards of conversations for its rounds, and no others', async () => {
     const names = [0, 1, 2, 3].map((i) => `train-0000${i}-of-00004.jsonl`)
-    const parts = [...names, 'validation-00000-of-00001.jsonl'].map((name) => [name, lines(name)])
+    const parts = [...names, 'validation-00000-of-00001.jsonl'].map((name) => [name, chats(name)])
     const stored = { name: 'geese/stories', revisions: { main: commit }, files: Object.fromEntries(parts) }
     const large = new HubServer(stored)
     process.env = { ...given, HF_ENDPOINT: await large.open(), XDG_CACHE_HOME: nest.folder('cache') }
@@ -74,17 +79,16 @@ describe('A run on a dataset from Hugging Face', () => {
     }
   })
 
-  it('ends with the location and nature of an error in its text once it gets there', async () => {
+  it('names the location and nature of an error in its text once it gets there', async () => {
     const text = lines('goose').replaceAll('{"text"', '{"txt"')
     const data = { shards: 4, heldOut: 0.1, tokens: 4_000 }
     const corpus = await nest.write('broken.jsonl', `${text}\n${lines('heron')}`)
-    const swarm = tinySwarm({ data })
-    const anser = nest.start({ name: 'anser', founder: true, swarm, corpus })
-    await assert.rejects(anser.ended, {
-      kind: 'data',
-      message: /^line 1( after byte \d+)? of .*broken\.jsonl has no `text` string$/,
-      remedy: /--column or run\.data\.column: txt$/,
-    })
+    const anser = nest.start({ name: 'anser', founder: true, swarm: tinySwarm({ data, ...endless }), corpus })
+    const { message } = await anser.next('warning')
+    assert.match(
+      message,
+      /^line 1( after byte \d+)? of .*broken\.jsonl has no `text` string.*run\.data\.column: txt/,
+    )
   })
 
   it('is looked up by the doctor without fetching it', async () => {

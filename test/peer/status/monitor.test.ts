@@ -50,6 +50,7 @@ describe('A watch over the voters', () => {
       order: () => {},
       pause: () => {},
       releaseGpu,
+      lacksData: () => false,
       keepAwake,
       deserted,
     })

@@ -24,7 +24,8 @@ import { type Attempt, type RoundParts, type Rounds, requireTheta } from '../rou
 import type { SwarmMesh } from '../swarm-mesh.js'
 import { ModelCopies } from './model-copies.js'
 
-export interface ApartParts extends Pick<RoundParts, 'encode' | 'time' | 'world' | 'fail' | 'ensureShard'> {
+export interface ApartParts
+  extends Pick<RoundParts, 'encode' | 'time' | 'world' | 'fail' | 'ensureShard' | 'feed'> {
   readonly setup: Pick<PeerSetup, 'run' | 'parameters'>
   readonly trainer: Pick<Trainer, 'train'> & {
     evaluate(theta: Float32Array, batches: number): Promise<{ readonly loss: number }>
@@ -105,7 +106,8 @@ export class ApartWork {
 
   async #train(attempt: Attempt, effect: EffectOf<'train-apart'>, theta: LoadTheta): Promise<void> {
     const { trainer, rounds, time, dispatch, ensureShard, records, setup } = this.parts
-    const { from, round, mix } = effect
+    const { from, mix } = effect
+    const round = this.parts.feed?.continued(effect.round, effect.trained.steps) ?? effect.round
     const origin =
       from && (await wholeOf((await rounds.startFrom(requireTheta(from.base, theta), from.without)).position))
     let position = origin ?? (await this.#currentPosition())

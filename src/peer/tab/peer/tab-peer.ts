@@ -8,7 +8,7 @@ import type { Tokenizer } from '../../../data/tokenizer.js'
 import type { EffectOf } from '../../../protocol/core/events.js'
 import type { PeerStatus } from '../../../protocol/ports/status.js'
 import type { Trainer, TrainerSetup } from '../../../protocol/ports/trainer.js'
-import { runIdOf } from '../../../protocol/swarmfile/genesis.js'
+import { originsOf, runIdOf } from '../../../protocol/swarmfile/genesis.js'
 import { openTrainer } from '../../../training/engine/threads/thread-trainer.js'
 import { routingHandlers } from '../../message-router.js'
 import type { PeerOptions } from '../../options/peer-options.js'
@@ -71,6 +71,8 @@ export class TabPeer {
     tokenizer: Tokenizer | null,
   ) {
     this.#peer = this.#made()
+    text.stream?.feed.useFor(setup.inner.batch * figures.model.predictions, originsOf(found.genesis))
+    if (text.stream !== undefined) text.stream.blocks.replicas = () => this.#replicas()
     this.model = new LatestModel(
       found,
       // Choosing the engine again would take trial steps of training, and their memory.
@@ -156,6 +158,7 @@ export class TabPeer {
       // The last version may have arrived in the meantime.
       say()
       peerRefresh.close()
+      await this.text.stream?.blocks.close()
       this.inner?.close()
       await this.trainer.close()
       this.#isOver = true
@@ -223,6 +226,7 @@ export class TabPeer {
           world: realWorld,
           dispatch,
           fail,
+          feed: this.text.stream?.feed,
           ensureShard: (shard) => this.text.ensureShard(shard, this.#replicas()),
         }),
       }),

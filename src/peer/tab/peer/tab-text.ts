@@ -2,7 +2,10 @@
 import { hash, type PeerId } from '../../../base/ids.js'
 import { allocateTokens, bytesOfToken, longestPiece, tokensFrom, tokensIn } from '../../../base/tokens.js'
 import { shardAt } from '../../../protocol/inner/batches.js'
+import { MemberBlocks } from '../../../protocol/inner/member-blocks.js'
 import { oncePerShard } from '../../../protocol/inner/once-per-shard.js'
+import { type ReadBlock, TokenFeed } from '../../../protocol/inner/token-feed.js'
+import type { Block } from '../../../protocol/inner/token-stream.js'
 import type { Mesh } from '../../../protocol/ports/mesh.js'
 import type { TokenSplit } from '../../../protocol/ports/trainer.js'
 import type { Genesis } from '../../../protocol/swarmfile/genesis.js'
@@ -19,6 +22,8 @@ export interface TabText {
   readonly tokens: TokenSplit
   /** Resolves once the tokens of a shard have arrived. */
   readonly ensureShard: (shard: number, replicas: readonly PeerId[]) => Promise<void>
+  /** Set if the dataset is streamed. */
+  readonly stream?: { readonly feed: TokenFeed; readonly blocks: MemberBlocks }
 }
 
 const lengthsOf = ({ data }: Genesis) => {
@@ -36,6 +41,7 @@ const isByShards = ({ data }: Genesis, isShared: boolean): boolean => isShared &
  */
 export function initialBytes(genesis: Genesis, isShared: boolean): number {
   const { each, all } = lengthsOf(genesis)
+  if (genesis.data.stream !== undefined) return each * genesis.data.stream.blockTokens
   return isByShards(genesis, isShared)
     ? Math.ceil((each * genesis.data.trainTokens) / genesis.run.data.shards)
     : each * all
@@ -44,6 +50,7 @@ export function initialBytes(genesis: Genesis, isShared: boolean): number {
 /** @throws Error if the text is only available by shards, and the page cannot use them */
 export async function textFor(source: Source, isShared: boolean): Promise<TabText> {
   const { genesis } = source
+  if (genesis.data.stream !== undefined) return streamedText(source, genesis.data.stream.blockTokens)
   if (isByShards(genesis, isShared)) {
     const text = textByShards(source)
     // The speed is measured on the first shard. Zeros can stand in for plain text, but not for conversations.
@@ -55,6 +62,40 @@ export async function textFor(source: Source, isShared: boolean): Promise<TabTex
       'The dataset of this run is too large for a page loaded over http: ask for a link that begins with https (--link-at).',
     )
   return { tokens: await wholeText(source), ensureShard: async () => {} }
+}
+
+/** A tab keeps only this many blocks, in memory, and reads half as many ahead. */
+const keptBlocks = 32
+
+function streamedText({ mesh, genesis }: Source, blockTokens: number): TabText {
+  const { trainTokens: length, vocabulary } = genesis.data
+  const { isWide } = lengthsOf(genesis)
+  const blocks = new MemberBlocks(
+    mesh,
+    { blockTokens, isWide },
+    (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
+  )
+  const kept = new Map<string, Promise<Block>>()
+  const read: ReadBlock = (shard, cursor) => {
+    const key = `${shard} ${cursor.block}`
+    const block = kept.get(key) ?? blocks.read(shard, cursor)
+    kept.set(key, block)
+    for (const old of [...kept.keys()].slice(0, -keptBlocks)) kept.delete(old)
+    return block
+  }
+  const feed = new TokenFeed({
+    read,
+    blockTokens,
+    maxAheadTokens: (keptBlocks / 2) * blockTokens,
+    now: () => performance.now(),
+  })
+  const tokens = {
+    train: { path: '', begin: 0, length, isWide },
+    heldOut: tokensFrom(isWide, []),
+    vocabulary,
+    stream: feed,
+  }
+  return { tokens, ensureShard: async () => {}, stream: { feed, blocks } }
 }
 
 async function wholeText({ mesh, member, genesis }: Source): Promise<TokenSplit> {

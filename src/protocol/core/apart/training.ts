@@ -112,7 +112,13 @@ function withPlan(ctx: StepContext, round: RoundApart, trained: TrainedApart): R
   const horizon = horizonOf(
     run,
     currentStopRule(ctx),
-    { ...reached, tokensPerStep, epochPlan: currentEpochPlan(ctx.state), time: timeLimitOf(ctx) },
+    {
+      ...reached,
+      tokensPerStep,
+      epochPlan: currentEpochPlan(ctx.state),
+      time: timeLimitOf(ctx),
+      priorSteps: setup.priorSteps,
+    },
     { versions: 1, steps, ms: worker.speed ? (1000 * steps) / worker.speed : null },
   )
   // These steps read whole batches, so a learning rate that was tuned for a split batch does not apply.

@@ -47,14 +47,15 @@ export function phaseOf(state: PeerState): Pulse['phase'] {
 }
 
 /** Whether to tell the leader of a pause. That expires all open rounds, so finished rounds get their verdicts first. */
-export const asksForPause = (state: PeerState): boolean =>
-  state.paused && unsettled(state).every(({ manifest }) => manifest.apart !== undefined)
+export const asksForPause = (state: PeerState): PeerState['paused'] =>
+  state.paused && unsettled(state).every(({ manifest }) => manifest.apart !== undefined) && state.paused
 
 /** Answers a heartbeat that was sent at `beat` by the leader's clock. */
 export function pulse(state: PeerState, beat: number): Pulse {
   const { replica, worker, generation, term } = state
   const index = replica?.waiting?.entries.at(-1)?.index ?? replica?.matched ?? 0
   const hasUsableState = replica !== null && replica.healing === null
+  const paused = asksForPause(state)
   return {
     type: 'pulse',
     epoch: generation,
@@ -66,7 +67,7 @@ export function pulse(state: PeerState, beat: number): Pulse {
     assignments: assignmentsOf(state),
     step: worker.now.phase === 'training' ? worker.now.step : 0,
     ...turnRequest(state),
-    ...(asksForPause(state) && { paused: true }),
+    ...(paused && { paused }),
     ...(state.validation.own && { validated: state.validation.own }),
   }
 }

@@ -20,6 +20,7 @@ import {
   turnRequest,
 } from '../apart/returning.js'
 import { pauseApart } from '../apart/training.js'
+import type { NewEvent } from '../events.js'
 import type { Assignment, Entry, Verdict } from '../ledger/entries.js'
 import { verdictsOf } from '../ledger/entries.js'
 import { isCutShort, type LedgerState } from '../ledger/ledger.js'
@@ -276,14 +277,24 @@ export function onMergeDeclined(ctx: StepContext, id: AssignmentId, measured: Me
   giveUp(ctx, id, "the run's model is better")
 }
 
-export function onStepped(ctx: StepContext, id: AssignmentId, step: number, loss: number, ms: number): void {
+export function onStepped(ctx: StepContext, stepped: Extract<NewEvent, { type: 'stepped' }>): void {
+  const { assignment: id, step, loss, ms, learningRate, gradientNorm } = stepped
   const { now } = ctx.state.worker
   if (now.phase !== 'training' || now.assignment.id !== id) return
   changeWorker(ctx, { now: { ...now, step } })
   const { base: version } = now
   // A timed round may take more steps than expected.
   const steps = Math.max(step, now.assignment.steps)
-  report(ctx, { type: 'step-loss', assignment: id, version, step, steps, loss, ms })
+  report(ctx, {
+    type: 'step-loss',
+    assignment: id,
+    version,
+    step,
+    steps,
+    loss,
+    ms,
+    ...(gradientNorm !== undefined && { learningRate, gradientNorm }),
+  })
 }
 
 /** Hands in the durable contribution of a finished round. It is kept and offered again until its verdict is known. */

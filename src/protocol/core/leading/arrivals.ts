@@ -229,10 +229,10 @@ function proposeApply(
   const { lead } = ctx.state
   if (lead === null) return
   const [own, ...parts] = team.map(({ part, round: { worker }, moved }): AppliedRound => {
-    const { assignment, steps, loss } = part
+    const { assignment, steps, loss, bookmark } = part
     const { speed, overheadMs } = measureRound(ctx, part)
     if (overheadMs !== null) noteOverhead(ctx, worker, overheadMs, part.busyMs)
-    return { assignment, worker, steps, speed, loss, ...(moved && { moved }) }
+    return { assignment, worker, steps, speed, loss, ...(moved && { moved }), ...(bookmark && { bookmark }) }
   })
   const { version } = lead.proposed
   propose(ctx, {

@@ -205,7 +205,7 @@ export function onPulse(ctx: StepContext, from: PeerId, pulse: Pulse): void {
     return sendFinish(ctx, from)
   }
   if (pulse.apart) queueMergeTurn(ctx, from)
-  notePause(ctx, from, pulse.paused === true)
+  notePause(ctx, from, pulse.paused ?? false)
   const open = openAssignmentsOf(lead.proposed, from)
   // A leader that has just taken over, or was away, does not know which workers wait for work.
   if (open.length === 0) return pulse.phase === 'idle' ? addIdleWorker(ctx, from) : undefined

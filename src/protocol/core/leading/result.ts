@@ -49,6 +49,7 @@ export function warnOfRisingLoss(ctx: StepContext, before: Validations, { best, 
   const { setup } = ctx.state
   const rises = isFineTune(setup.run, setup.isWarm === true) && !isPrivate(setup.run) ? 1 : 2
   if (setup.isLastResult || best?.rises !== rises || before.best?.rises === rises || last === null) return
+  if (hasOnlyUnseenData(ctx.state)) return
   const message = [
     `The validation loss has risen from ${best.loss.toFixed(3)} at version ${best.version} to ${last.loss.toFixed(3)} at version ${last.version}.`,
     'If that lasts, the model is overfitting; use more data or fewer epochs.',
@@ -56,6 +57,12 @@ export function warnOfRisingLoss(ctx: StepContext, before: Validations, { best, 
   ].join(' ')
   warn(ctx, message)
 }
+
+/** A model cannot overfit on a stream that has not repeated itself. Its loss does rise while its learning rate does. */
+const hasOnlyUnseenData = ({ setup, lead }: PeerState): boolean =>
+  setup.isStreamed === true &&
+  !mayEndEarly(setup, lead?.proposed) &&
+  (lead?.proposed.shards ?? []).every(({ reserved, epochSteps = reserved }) => reserved <= epochSteps)
 
 function describeConsequence(state: PeerState, { version }: Best): string {
   const { setup, lead } = state

@@ -7,7 +7,14 @@
 
 import type { AssignmentId, PeerId } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
-import { type Interval, intervalsOf, subtractIntervals, unread } from '../../inner/round-plan.js'
+import {
+  type Interval,
+  intervalsOf,
+  subtractIntervals,
+  truncateIntervals,
+  unread,
+} from '../../inner/round-plan.js'
+import type { Bookmark } from '../../inner/token-stream.js'
 import type { SiteDataset } from '../../recipe/site-shares.js'
 import { hasSameWorkers } from '../../recipe/tuning.js'
 import { bestAfter } from './best.js'
@@ -38,7 +45,7 @@ import {
   withMember,
   withOpen,
 } from './ledger.js'
-import { stepsBeyond, unionOfStints } from './stints.js'
+import { type Stint, stepsBeyond, unionOfStints } from './stints.js'
 import { withUse } from './tickets.js'
 
 /** If calibrations differ by more than this factor, the engine or device has changed. Load has less effect. */
@@ -120,7 +127,11 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
     case 'merge':
       return applyUpperMerge(state, entry)
     case 'limit':
-      return { ...state, stop: entry.stop }
+      return {
+        ...state,
+        stop: entry.stop,
+        ...(state.steps > 0 && { extended: { rate: state.rate ?? 0, steps: state.steps } }),
+      }
     case 'tune': {
       const { tuned, window } = state
       const { tuning, reason } = entry
@@ -186,6 +197,7 @@ function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
       speeds: known === undefined || isOtherDevice(known, entry.speed) ? [] : known.speeds,
       steps: known?.steps ?? 0,
       ...(known?.inheritedSteps !== undefined && { inheritedSteps: known.inheritedSteps }),
+      ...(known?.shard !== undefined && { shard: known.shard }),
       contributions: known?.contributions ?? 0,
       failures: 0,
       refusals: 0,
@@ -223,12 +235,32 @@ function isOtherDevice({ rehearsed }: Member, speed: number | null): boolean {
 function reserveData(state: LedgerState, assignment: Assignment): LedgerState {
   if (assignment.steps === 0) return state
   const shard = shardsFor(state, assignment.worker)[assignment.shard]
-  const free = subtractIntervals(freeIntervals(shard), intervalsOf(assignment))
-  return withShard(withoutAhead(state, assignment), shard, {
-    ...shard,
-    reserved: free[free.length - 1].position,
-    returned: free.slice(0, -1),
-  })
+  const assigned = withStreamedShard(withoutAhead(state, assignment), assignment)
+  return withShard(assigned, shard, withoutData(shard, intervalsOf(assignment)))
+}
+
+function withoutData(shard: Shard, taken: readonly Interval[]): Shard {
+  const free = subtractIntervals(freeIntervals(shard), taken)
+  return { ...shard, reserved: free[free.length - 1].position, returned: free.slice(0, -1) }
+}
+
+const withStreamedShard = (state: LedgerState, { worker, shard, stream }: Assignment): LedgerState =>
+  stream === undefined ? state : withMember(state, { ...memberOf(state, worker), shard })
+
+/** Keeps what a worker has found out about a streamed shard. Its cursor must not pass data that may be assigned again. */
+function withBookmark(
+  state: LedgerState,
+  { shard: index, stream }: Assignment,
+  bookmark?: Bookmark,
+): LedgerState {
+  if (bookmark === undefined || stream === undefined) return state
+  const shard = state.shards[index]
+  const { cursor, position, epochSteps } = bookmark
+  const open = [...state.open.values()].filter((round) => round.shard === index && round.stream !== undefined)
+  const isUsable = [...freeIntervals(shard), ...open.flatMap(intervalsOf)].every(
+    (one) => one.position >= position,
+  )
+  return withShard(state, shard, { ...(epochSteps && { epochSteps }), ...shard, ...(isUsable && { cursor }) })
 }
 
 function withoutAhead(state: LedgerState, { worker }: Assignment): LedgerState {
@@ -242,7 +274,8 @@ function applyContribution(before: LedgerState, entry: EntryOf<'apply'>): Ledger
   let state = withInheritedSteps(before, entry)
   for (const one of [entry, ...(entry.parts ?? []).map((part) => ({ ...entry, ...part }))]) {
     const credited = creditRound(withMergedSteps(withSiteSteps(withUpdateNorm(state, one), one), one), one)
-    state = returnUnreadData(credited, requireOpenRound(state, one.assignment), one.steps)
+    const round = requireOpenRound(state, one.assignment)
+    state = withBookmark(returnUnreadData(credited, round, one.steps), round, one.bookmark)
   }
   return {
     ...state,
@@ -290,6 +323,7 @@ function creditRound(state: LedgerState, entry: EntryOf<'apply'>): LedgerState {
     ...settle(state, { assignment: entry.assignment, outcome: 'apply', version }, credited),
     steps: state.steps + Math.floor(batches),
     ...(share < 1 && { stepFraction: batches % 1 }),
+    ...(round.plan && { rate: round.plan.rates.to }),
   }
 }
 
@@ -327,13 +361,25 @@ function withUpdateNorm(state: LedgerState, { worker, moved }: EntryOf<'apply' |
  */
 function withMergedSteps(state: LedgerState, { apart }: EntryOf<'apply'>): LedgerState {
   if (apart?.stints === undefined) return state
+  const merged = unionOfStints(state.merged ?? [], apart.stints)
+  if (state.members.some(({ shard }) => shard !== undefined))
+    return { ...apart.stints.reduce(withStreamedStint, state), merged }
   const sizes = state.shards.map(({ size, owner }) => (owner === undefined ? size : 0))
   const size = sum(sizes)
   const shards = state.shards.map((shard, i) => ({
     ...shard,
     reserved: shard.reserved + Math.floor((apart.steps * sizes[i]) / size),
   }))
-  return { ...state, shards, merged: unionOfStints(state.merged ?? [], apart.stints) }
+  return { ...state, shards, merged }
+}
+
+/** In a streamed dataset, a worker without a leader has read on in its own shard. That data counts as trained. */
+function withStreamedStint(state: LedgerState, stint: Stint): LedgerState {
+  const index = state.members.get(stint.peer)?.shard
+  const steps = stepsBeyond([stint], state.merged)
+  if (index === undefined || steps === 0) return state
+  const shard = state.shards[index]
+  return withShard(state, shard, withoutData(shard, truncateIntervals(freeIntervals(shard), steps)))
 }
 
 /** Records that a cluster has started a round of the upper swarm. */

@@ -42,7 +42,12 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
       const { name, home } = memberOf(before, entry.peer)
       const site = home && findSite(before, siteOf(memberOf(before, entry.peer)))
       if (entry.peer === ctx.state.setup.self.id) break
-      report(ctx, { type: 'paused', member: name, paused: entry.paused })
+      report(ctx, {
+        type: 'paused',
+        member: name,
+        paused: entry.paused,
+        ...(entry.forData && { forData: true }),
+      })
       if (entry.paused && site?.machines.length === 1) warnOfAbsence(ctx, name)
       break
     }

@@ -20,6 +20,7 @@ import {
   subtractIntervals,
   truncateIntervals,
 } from '../../inner/round-plan.js'
+import type { Cursor } from '../../inner/token-stream.js'
 import type { SiteWork } from '../../recipe/site-shares.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import type { Best } from './best.js'
@@ -44,7 +45,7 @@ export interface Member {
   readonly left: boolean
   /** The reason for its revocation, if it was revoked while the members that it had invited could stay. */
   readonly revokedAlone?: string
-  /** Whether its user has paused its training. */
+  /** Whether its user has paused its training, or it waits for its data. */
   readonly paused?: boolean
   /** How it joined, if an invitation was needed. */
   readonly through: InvitationUsed | null
@@ -58,6 +59,8 @@ export interface Member {
   readonly splitAt?: Index
   /** With overlap, the data that it trains on between two rounds, which is reserved for its next round. */
   readonly ahead?: { readonly shard: number; readonly intervals: readonly Interval[] }
+  /** In a streamed dataset, the shard of its latest round. */
+  readonly shard?: number
   /** Number of local steps applied. */
   readonly steps: number
   /** How many steps of other workers precede its own in a sequential chain, such as those from before it joined. */
@@ -100,6 +103,10 @@ export interface Shard {
   readonly reserved: number
   /** The intervals that were assigned but not trained, in order. They are assigned again before new data. */
   readonly returned: readonly Interval[]
+  /** If the dataset is streamed: a cursor that precedes all of the shard's data that has yet to be trained on. */
+  readonly cursor?: Cursor
+  /** The steps after which a streamed shard repeats itself, once a worker has found that out. */
+  readonly epochSteps?: number
 }
 
 /** The voters. During joint consensus, `next` is the new set, and a quorum needs a majority of both sets. */
@@ -171,6 +178,10 @@ export interface LedgerState {
   readonly finished: { readonly reason: string; readonly ok: boolean } | null
   /** The current stop rule, if it was changed since the run was founded. */
   readonly stop?: StopConfig
+  /** In a run with a recipe, the learning rate at the end of the latest applied round. */
+  readonly rate?: number
+  /** That rate and the run's steps when the stop rule was last changed. */
+  readonly extended?: { readonly rate: number; readonly steps: number }
   /** The recipe's latest settings and the reason for them; absent in a run without a recipe. */
   readonly tuned?: Pick<TuneEntry, 'tuning' | 'reason'> & {
     /** The grace window after which these settings were chosen. */

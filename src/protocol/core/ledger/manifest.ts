@@ -2,6 +2,7 @@
 
 import type { CodecName } from '../../../base/codec-names.js'
 import type { AssignmentId, Hash, Version } from '../../../base/ids.js'
+import type { Bookmark } from '../../inner/token-stream.js'
 import type { MergeChoice } from '../../outer/apart.js'
 import type { Apart } from './stints.js'
 
@@ -28,6 +29,8 @@ export interface Manifest {
   readonly busyMs?: number
   /** Mean training loss over the round, in nats per token. */
   readonly loss: number
+  /** Where the round ended, if the dataset is streamed. */
+  readonly bookmark?: Bookmark
   /** Set if this merges a model that was trained without a leader. */
   readonly apart?: Apart & { readonly measured?: MergeEvaluation }
   /** Set if the payload is a team's average: the rounds that it includes, beginning with the team head's. */
@@ -40,7 +43,10 @@ export interface Manifest {
 
 /** One machine's contribution to the average of its team. */
 export interface Part
-  extends Pick<Manifest, 'assignment' | 'steps' | 'norm' | 'speed' | 'aheadMs' | 'busyMs' | 'loss'> {
+  extends Pick<
+    Manifest,
+    'assignment' | 'steps' | 'norm' | 'speed' | 'aheadMs' | 'busyMs' | 'loss' | 'bookmark'
+  > {
   /** How long the part waited at the team head for the other parts. */
   readonly waitedMs?: number
   /** Its cosine similarity with the next part, in cyclic order; absent if the run does not compare its workers. */

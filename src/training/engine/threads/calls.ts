@@ -19,7 +19,10 @@ import type { LocalTrainer } from '../local-trainer.js'
 
 /** Passed to the thread when it starts. */
 export interface ThreadSetup {
+  /** Without `tokens.stream`, as functions cannot be passed. */
   readonly setup: TrainerSetup
+  /** Set if the dataset is streamed. */
+  readonly blockTokens?: number
   /** In shared memory: the id of the round to abort, or CLOSING, and that of the round to cut short. Ids start at 1. */
   readonly aborted: Int32Array
 }

@@ -16,6 +16,7 @@ import { LocalTrainer, type RoundControl } from '../local-trainer.js'
 import { spareMemory } from '../memory/available-memory.js'
 import type { EngineName } from '../names.js'
 import type { EngineChoice, Work } from '../open-engine.js'
+import { type BlockAnswer, BlockRequests } from './block-requests.js'
 import {
   CLOSING,
   type Passed,
@@ -35,13 +36,15 @@ const TRAINING_NICENESS = 10
 /** The KV cache of batched generation. Every pass reads all of it, so a larger one would gain little. */
 const MAX_CACHE_BYTES = 2 ** 30
 
-const { setup, aborted } = workerData as ThreadSetup
+const { setup, aborted, blockTokens } = workerData as ThreadSetup
+const blocks = new BlockRequests((notice) => post({ notice }))
 
 /** Opens an engine; a parameter so that tests can use engines that fail. */
 type OpenEngine = (choice: EngineChoice, work: Work) => Promise<Engine>
 
 /** Opens the trainer and answers the calls that come from the main thread. */
-export const serveTrainer = (openEngine: OpenEngine): void => serve(parentPort, openService(openEngine))
+export const serveTrainer = (openEngine: OpenEngine): void =>
+  serve(parentPort, openService(openEngine), undefined, (answer) => blocks.hear(answer as BlockAnswer))
 
 const isClosing = (): boolean => Atomics.load(aborted, 0) === CLOSING
 
@@ -75,7 +78,8 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
   const inUse = new EngineInUse(engine, replace, (warning, now) => {
     post({ notice: { warning, info: infoOf(now, model) } satisfies Replacement })
   })
-  const trainer = new LocalTrainer(inUse, model, setup, isClosing)
+  const stream = blockTokens === undefined ? undefined : { blockTokens, tokensOf: blocks.tokensOf }
+  const trainer = new LocalTrainer(inUse, model, { ...setup, tokens: { ...setup.tokens, stream } }, isClosing)
   const info = infoOf(engine, model)
   let gradient: Vector = new Float32Array()
   const inner = () => {

@@ -23,6 +23,7 @@ import {
   type Trainer,
   type TrainerSetup,
 } from '../../../protocol/ports/trainer.js'
+import { answerTo, type BlockAnswer, type BlockRequest } from './block-requests.js'
 import {
   CLOSING,
   type InnerOf,
@@ -74,10 +75,16 @@ class ThreadTrainer implements ModelTrainer {
   #over: Promise<unknown> = Promise.resolve()
 
   constructor(setup: TrainerSetup, warn: (message: string) => void, entry: URL) {
-    const workerData: ThreadSetup = { setup, aborted: this.#aborted }
-    const onNotice = ({ warning, info }: Replacement) => {
-      this.info = info
-      warn(warning)
+    const { stream, ...tokens } = setup.tokens
+    const workerData: ThreadSetup = {
+      setup: { ...setup, tokens },
+      blockTokens: stream?.blockTokens,
+      aborted: this.#aborted,
+    }
+    const onNotice = async (notice: Replacement | BlockRequest) => {
+      if ('block' in notice) return this.#thread.notify(await answerTo(notice, stream!))
+      this.info = notice.info
+      warn(notice.warning)
     }
     this.#thread = new ServiceThread(entry, { workerData, died, deserialize, onNotice, isNative: true })
     this.opened = this.#thread.call('info', []).then((info) => {
@@ -225,6 +232,7 @@ class ThreadTrainer implements ModelTrainer {
   #stop(what: number): void {
     Atomics.store(this.#aborted, 0, what)
     Atomics.notify(this.#aborted, 0)
+    this.#thread.notify(null satisfies BlockAnswer)
   }
 }
 

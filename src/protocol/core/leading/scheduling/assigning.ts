@@ -54,6 +54,7 @@ import { closeWindow } from './idle-workers.js'
 import {
   beginRounds,
   conditionsAhead,
+  dataReserveFactor,
   isWindowAwaited,
   planRound,
   type RoundConditions,
@@ -61,7 +62,8 @@ import {
 } from './planning.js'
 import { assignmentTime, expectedEnd, speedOf, timingsOf } from './round-times.js'
 import { awaitsLoneRound, splitIfDue } from './splitting.js'
-import { tuneIfDue } from './tuning.js'
+import { shardToStream, streamOrder } from './streams.js'
+import { msLeft, tuneIfDue } from './tuning.js'
 import { expectationOf, haveWaitedEnough, isInOvertime, transferDeadlineMs } from './waiting.js'
 
 /**
@@ -395,7 +397,9 @@ function assign(
   const index = proposed.index + 1
   const { ahead, contributions } = memberOf(proposed, worker)
   const begun = contributions % roundsPerShardDraw === 0 ? undefined : ahead?.shard
-  const shard = begun ?? drawShard(shardsFor(proposed, worker), run)
+  const shard = setup.isStreamed
+    ? shardToStream(proposed, worker, Math.ceil(dataReserveFactor * conditions.localSteps))
+    : (begun ?? drawShard(shardsFor(proposed, worker), run))
   const { window, fastest, team = [worker] } = conditions
   const round = planRound(ctx, lead, worker, shard, conditions)
   const { failures } = memberOf(proposed, worker)
@@ -415,6 +419,9 @@ function assign(
     ...(isCrowd(proposed, setup) && { inCrowd: true }),
     shard,
     ...round,
+    ...(setup.isStreamed && {
+      stream: streamOrder(proposed, { worker, shard, ...round }, msLeft(ctx, lead)),
+    }),
     ...fragmentOf(ctx, proposed, worker, window),
     deadlineMs: (after?.deadlineMs ?? 0) + deadlineMs(expected) + (mayPause ? externalPauseMs : 0),
   })

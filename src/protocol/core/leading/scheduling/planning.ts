@@ -126,7 +126,7 @@ export function fixedStepsFor(
 }
 
 /** A timed round reserves data for this many times its expected steps, in case the worker is faster than expected. */
-const dataReserveFactor = 1.5
+export const dataReserveFactor = 1.5
 
 /**
  * Chooses the steps and data of a worker's next round, and with a recipe the rest of its plan. The result must be

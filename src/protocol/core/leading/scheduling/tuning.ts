@@ -22,6 +22,7 @@ import {
   maxTransferShare,
   rateFactorOf,
   ratesBetween,
+  rewarmed,
   runLengthInSteps,
   type Tuning,
   tuningFor,
@@ -228,6 +229,7 @@ function horizonAt(ctx: StepContext, lead: LeaderState, steps: number): Horizon 
       tokensPerStep: tokensPerStepIn(ctx.state),
       epochPlan: currentEpochPlan(ctx.state),
       time: timeLimitOf(ctx),
+      priorSteps: setup.priorSteps,
     },
     {
       versions: contributionsPerRound(workers, lead, setup),
@@ -295,8 +297,17 @@ export function ratesFor(
     recipeChooses(setup.run, 'inner.warmupSteps') &&
     horizon !== null &&
     (horizon.by === 'time' || horizon.by === 'versions' || (tuning.split && whitensAdapters(setup.run)))
+  const { from, to } = ratesBetween(horizon, rounds, innerRate, setup.run)
+  const { priorSteps = 0 } = setup
+  const extended = proposed.extended ?? (priorSteps > 0 ? { rate: 0, steps: 0 } : null)
+  const smoothed = (rate: number, ahead: number): number => {
+    if (extended === null || horizon === null) return rate
+    const since = (horizon.done * (priorSteps + extended.steps)) / (priorSteps + proposed.steps)
+    return since < 1 ? rewarmed(rate, extended.rate, horizon.done + ahead * horizon.perRound, since) : rate
+  }
   return {
-    ...ratesBetween(horizon, rounds, innerRate, setup.run),
+    from: smoothed(from, rounds[0]),
+    to: smoothed(to, rounds[1]),
     warmed: mostSteps(proposed) + openRounds * localSteps,
     ...(fitsWarmup && { warmupSteps: warmupFor(localSteps / horizon.perRound) }),
   }

@@ -1,0 +1,56 @@
+// The files of a streamed dataset as its founder saw them.
+//
+// Every peer derives the order of the data from this list, and not from the files themselves. So a file may be damaged
+// or repaired, and a folder may grow, without changing which worker reads what.
+
+import * as z from 'zod'
+
+const positive = z.number().positive()
+
+/**
+ * How a file can be divided: at any byte, between `rows` of Parquet, only by reading it from its `start`, or not at
+ * all. `compressed` is like `start`, but its places count decompressed bytes.
+ */
+const accessSchema = z.enum(['bytes', 'rows', 'start', 'compressed', 'whole'])
+export type Access = z.infer<typeof accessSchema>
+
+const fileSchema = z.strictObject({
+  /** Relative to its source, with slashes; empty if the source is this file. */
+  path: z.string().refine((path) => !path.split(/[/\\]/).includes('..')),
+  bytes: z.int().nonnegative(),
+  access: accessSchema,
+  /** A hash of its first bytes. Some local files have one, by which a copy of the dataset is recognized. */
+  head: z.string().optional(),
+})
+
+const sourceSchema = z.strictObject({
+  /** Its address at a commit, if it is on the hub. */
+  address: z.string().optional(),
+  /** Its share of the training tokens. */
+  share: positive,
+  /** Set if the files hold token ids: the column of Parquet files, or `raw`. */
+  ids: z.string().optional(),
+  /** The factor by which its compressed files grow. */
+  growth: positive,
+  /** How many of its first sections are held out for validation. */
+  heldOut: z.int().nonnegative(),
+  files: z.array(fileSchema).min(1),
+})
+
+const fileListSchema = z.strictObject({
+  seed: z.number(),
+  shards: z.int().positive(),
+  sources: z.array(sourceSchema).min(1),
+})
+
+export type ListedFile = z.infer<typeof fileSchema>
+export type ListedSource = z.infer<typeof sourceSchema>
+export type FileList = z.infer<typeof fileListSchema>
+
+/** Enough for several million files. */
+export const maxFileListBytes = 2 ** 28
+
+export const fileListBytes = (list: FileList): Uint8Array => new TextEncoder().encode(JSON.stringify(list))
+
+export const parseFileList = (bytes: Uint8Array): FileList =>
+  fileListSchema.parse(JSON.parse(new TextDecoder().decode(bytes)))

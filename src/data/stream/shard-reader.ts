@@ -1,0 +1,189 @@
+// Reads the blocks of a shard. Each source fills its share of a block, with passages from several sections in turn.
+//
+// A source that has come to the end of the shard's sections goes on with those of the next shard. So a small source is
+// read in full even if only some shards have a worker.
+
+import { bytesOfToken, type TokenArray, tokensIn } from '../../base/tokens.js'
+import { UserError } from '../../base/user-error.js'
+import type { Block, Cursor } from '../../protocol/inner/token-stream.js'
+import { dataError } from '../data-error.js'
+import type { Passage, Passages } from './passages.js'
+import type { Section } from './sections.js'
+
+/** The number of sections that take turns, and so the number of files that a block mixes. */
+const openSections = 16
+
+export interface StreamedSource {
+  readonly share: number
+  /** For each shard. */
+  readonly sections: readonly (readonly Section[])[]
+  readonly passagesOf: (section: Section) => Passages
+  /** Called if the rest of a section is skipped. */
+  readonly onDamage: (section: Section, error: UserError) => void
+}
+
+/** A section that is being read. It fetches its next passage while the others have their turns. */
+class OpenSection {
+  readonly #passages: Passages
+  #next: Promise<Passage | null>
+  /** The tokens of the next passage, once they were needed. */
+  #tokens: TokenArray | undefined
+
+  /** @param passage the number of passages that have been read already */
+  constructor(
+    private readonly source: StreamedSource,
+    private readonly section: Section,
+    readonly index: number,
+    public passage = 0,
+  ) {
+    this.#passages = source.passagesOf(section)
+    this.#next = this.#after(passage)
+  }
+
+  /** The tokens of the next passage; undefined at the end. */
+  async tokens(): Promise<TokenArray | undefined> {
+    this.#tokens ??= (await this.#next)?.()
+    return this.#tokens
+  }
+
+  advance(): void {
+    this.passage++
+    this.#tokens = undefined
+    this.#next = this.#after(0)
+  }
+
+  close(): void {
+    this.#passages.return().catch(() => {})
+  }
+
+  #after(skipped: number): Promise<Passage | null> {
+    const read = async () => {
+      try {
+        let next = await this.#passages.next()
+        for (let i = 0; i < skipped && !next.done; i++) next = await this.#passages.next()
+        return next.value ?? null
+      } catch (error) {
+        if (!(error instanceof UserError)) throw error
+        this.source.onDamage(this.section, error)
+        return null
+      }
+    }
+    const next = read()
+    // Any other error is thrown when the section has its turn.
+    next.catch(() => {})
+    return next
+  }
+}
+
+class SourceReader {
+  /** How often it has come to the end of a shard's sections. */
+  passes: number
+  /** The index of the next section to open. */
+  #unopened: number
+  /** How many tokens of the current passage are in earlier blocks. */
+  #offset: number
+  /** The first has its turn. */
+  readonly #open: OpenSection[] = []
+
+  /** @param places as `places` returns them; its own are removed */
+  constructor(
+    private readonly source: StreamedSource,
+    private readonly shard: number,
+    places: number[],
+  ) {
+    const [passes = 0, unopened = 0, offset = 0, open = 0] = places.splice(0, 4)
+    ;[this.passes, this.#unopened, this.#offset] = [passes, unopened, offset]
+    for (let i = 0; i < Math.min(open, openSections); i++) {
+      const [index, passage] = places.splice(0, 2)
+      if (index < this.#sections.length)
+        this.#open.push(new OpenSection(source, this.#sections[index], index, passage))
+    }
+  }
+
+  get places(): readonly number[] {
+    const open = this.#open.flatMap(({ index, passage }) => [index, passage])
+    return [this.passes, this.#unopened, this.#offset, this.#open.length, ...open]
+  }
+
+  /** @throws UserError if none of the files gives any tokens */
+  async fill(part: TokenArray): Promise<void> {
+    let passesAtLastToken = this.passes
+    for (let filled = 0; filled < part.length; ) {
+      if (this.passes - passesAtLastToken > this.source.sections.length) throw nothingReadable()
+      const turn = this.#turn()
+      const tokens = await turn?.tokens()
+      const taken = tokens?.subarray(this.#offset, this.#offset + part.length - filled) ?? []
+      part.set(taken, filled)
+      filled += taken.length
+      this.#offset += taken.length
+      if (taken.length > 0) passesAtLastToken = this.passes
+      if (this.#offset < (tokens?.length ?? 0)) continue
+      this.#offset = 0
+      this.#open.shift()
+      if (turn === undefined || tokens === undefined) continue
+      turn.advance()
+      this.#open.push(turn)
+    }
+  }
+
+  close(): void {
+    for (const section of this.#open) section.close()
+  }
+
+  get #sections(): readonly Section[] {
+    const { sections } = this.source
+    return sections[(this.shard + this.passes) % sections.length]
+  }
+
+  /** Opens further sections, and returns the one whose turn it is. If all have ended, it begins the next pass instead. */
+  #turn(): OpenSection | undefined {
+    for (; this.#open.length < openSections && this.#unopened < this.#sections.length; this.#unopened++)
+      this.#open.push(new OpenSection(this.source, this.#sections[this.#unopened], this.#unopened))
+    if (this.#open.length === 0) [this.passes, this.#unopened] = [this.passes + 1, 0]
+    return this.#open.at(0)
+  }
+}
+
+const nothingReadable = (): Error =>
+  dataError(
+    "none of the files of one of the dataset's sources can be read any more",
+    'check that they are still in their place, then continue the run with --resume',
+  )
+
+export class ShardReader {
+  /** The readers of the shards that were read lately, by the cursor at which they stand. The latest comes last. */
+  readonly #standing = new Map<string, readonly SourceReader[]>()
+
+  constructor(
+    private readonly sources: readonly StreamedSource[],
+    private readonly blockTokens: number,
+    private readonly isWide: boolean,
+  ) {}
+
+  /** @throws UserError if nothing can be read */
+  async read(shard: number, cursor: Cursor): Promise<Block> {
+    const keyOf = ({ places }: Cursor) => `${shard} ${places}`
+    const places = [...cursor.places]
+    const readers =
+      this.#standing.get(keyOf(cursor)) ??
+      this.sources.map((source) => new SourceReader(source, shard, places))
+    this.#standing.delete(keyOf(cursor))
+    const tokens = tokensIn(this.isWide, new ArrayBuffer(this.blockTokens * bytesOfToken(this.isWide)))
+    let share = 0
+    for (const [i, reader] of readers.entries()) {
+      const begin = Math.round(share * tokens.length)
+      share = i === readers.length - 1 ? 1 : share + this.sources[i].share
+      await reader.fill(tokens.subarray(begin, Math.round(share * tokens.length)))
+    }
+    const next = { block: cursor.block + 1, places: readers.flatMap((reader) => reader.places) }
+    this.#standing.set(keyOf(next), readers)
+    for (const [key, old] of [...this.#standing].slice(0, -maxStanding)) {
+      for (const reader of old) reader.close()
+      this.#standing.delete(key)
+    }
+    return { tokens, next, hasRepeated: readers.every(({ passes }) => passes > 0) }
+  }
+}
+
+/** A peer that reads for others keeps the files of this many shards open. */
+const maxStanding = 8

@@ -1,0 +1,88 @@
+// Lets a new run go on where the run of its warm start stopped, if both train on the same text: with the same
+// optimizer and schedule, and on the tokens that follow. Each checkpoint records how far its run had read.
+
+import { dirname } from 'node:path'
+import * as z from 'zod'
+import type { CorpusListener } from '../../data/corpus-source.js'
+import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
+import { firstCursor } from '../../protocol/inner/token-stream.js'
+import { recipeChooses } from '../../protocol/recipe/choices.js'
+import { withValues } from '../../protocol/swarmfile/fitted.js'
+import { type Genesis, originsOf, readingSchema } from '../../protocol/swarmfile/genesis.js'
+import { innerSchema } from '../../protocol/swarmfile/inner-schema.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
+import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
+import type { FittedText } from '../dataset/fitted-run.js'
+import { hasStoredSources } from '../dataset/stream/known-stream.js'
+import { ensureLocalModel } from '../pretrained/hub-model.js'
+import { streamPaths } from '../store/run-paths.js'
+import { checkpointMetadata } from './checkpoints.js'
+import { originIn } from './origin.js'
+import { checkpointAt, isHuggingFaceFolder } from './stored-model.js'
+
+const progressSchema = z.object({
+  method: innerSchema.shape.method,
+  seed: z.number(),
+  context: z.number(),
+  tokens: z.int().nonnegative(),
+  reading: readingSchema,
+})
+
+export type Progress = z.infer<typeof progressSchema>
+
+type ReadRun = Pick<Genesis, 'run' | 'data' | 'reading' | 'priorTokens'>
+
+/** Only whole models on plain text are continued. In a hierarchical run, no peer knows all shards. */
+const canContinue = ({ run, data }: ReadRun): boolean =>
+  isOfLanguage(run.model) && (run.adapter ?? run.hierarchy ?? data.packing) === undefined && !isPrivate(run)
+
+/** What a checkpoint records; undefined for a run that cannot be continued. */
+export function progressOf(genesis: ReadRun, { shards, steps }: LedgerState): Progress | undefined {
+  if (!canContinue(genesis)) return undefined
+  const { run, data } = genesis
+  const context = predictionsOf(run.model)
+  const reading = shards.map(({ reserved, cursor: known }, shard) => {
+    const origin = genesis.reading?.[shard]
+    const tokens = Math.ceil(reserved) * run.inner.batch * context
+    if (data.stream === undefined) return { tokens: tokens + (origin?.tokens ?? 0) }
+    const { blockTokens } = data.stream
+    const { block, places } = known ?? originsOf(genesis)?.[shard] ?? firstCursor
+    // The rows of a block are shuffled, so one that has been begun counts as read.
+    return { places: [...places], tokens: (Math.ceil(tokens / blockTokens) - block) * blockTokens }
+  })
+  const tokens = (genesis.priorTokens ?? 0) + steps * run.inner.batch * context
+  return { method: run.inner.method, seed: run.seed, context, tokens, reading }
+}
+
+/** The settings of a new run, and where it begins to read if it continues another. */
+export async function continuationOf(
+  { run, dataset: { manifest } }: FittedText,
+  listener: CorpusListener,
+): Promise<{ readonly run: RunConfig } & Pick<Genesis, 'reading' | 'priorTokens'>> {
+  if (run.warmStart === undefined || !canContinue({ run, data: manifest })) return { run }
+  const place = await ensureLocalModel(run.warmStart, listener)
+  if (isHuggingFaceFolder(place)) return { run }
+  const checkpoint = await checkpointAt(place)
+  const metadata = await checkpointMetadata(checkpoint)
+  const before = progressSchema.safeParse(metadata?.progress).data
+  if (before === undefined) return { run }
+  const isSameData = originIn(metadata).data?.content === manifest.content
+  const hasSameOrder =
+    before.seed === run.seed &&
+    before.reading.length === run.data.shards &&
+    (manifest.stream !== undefined || before.context === predictionsOf(run.model))
+  if (isSameData && hasSameOrder) {
+    const keepsMethod = recipeChooses(run, 'inner.method') && before.method !== 'gradient'
+    return {
+      run: keepsMethod ? withValues(run, { 'inner.method': before.method }) : run,
+      reading: before.reading,
+      priorTokens: before.tokens,
+    }
+  }
+  if (await hasStoredSources(streamPaths(dirname(checkpoint)), run.data.corpus))
+    listener.warn(
+      `This run may read tokens again that ${run.warmStart} has trained on. To go on after them, it needs the same files, and --set run.seed=${before.seed} --set run.data.shards=${before.reading.length}. Or extend that run with --resume.`,
+    )
+  return { run }
+}

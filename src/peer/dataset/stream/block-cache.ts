@@ -1,0 +1,74 @@
+// Keeps the latest blocks of a streamed dataset on disk: those that were read ahead, and those that a round may need again.
+
+import { mkdir, readdir, readFile, rm, stat, utimes } from 'node:fs/promises'
+import { join } from 'node:path'
+import { contentName } from '../../../base/node/content-name.js'
+import type { ReadBlock } from '../../../protocol/inner/token-feed.js'
+import type { Block, Cursor } from '../../../protocol/inner/token-stream.js'
+import { type BlockFormat, decodeBlock, encodeBlock } from '../../../protocol/wire/block.js'
+import { writeFileAtomically } from '../../store/atomic.js'
+
+/** The most that a peer's cache holds. */
+export const blockCacheBytes = 2 ** 30
+
+export interface CacheOptions extends BlockFormat {
+  /** Identifies the dataset and how it is read. */
+  readonly dataset: string
+  readonly maxBytes?: number
+}
+
+/** Removes the blocks that were not used for longest. Two requests for the same block share one reading. */
+export function cachedBlocks(
+  folder: string,
+  read: ReadBlock,
+  { dataset, maxBytes = blockCacheBytes, ...format }: CacheOptions,
+): ReadBlock {
+  const reading = new Map<string, Promise<Block>>()
+  let listing: ReturnType<typeof filesIn> | undefined
+  let total = 0
+  const readOnce = async (name: string, shard: number, cursor: Cursor): Promise<Block> => {
+    listing ??= filesIn(folder).then((files) => {
+      for (const size of files.values()) total += size
+      return files
+    })
+    const files = await listing
+    const path = join(folder, name)
+    // A damaged file is replaced.
+    const kept = files.has(name)
+      ? await readFile(path)
+          .then((bytes) => decodeBlock(bytes, format))
+          .catch(() => null)
+      : null
+    const block = kept ?? (await read(shard, cursor))
+    const bytes = kept === null ? encodeBlock(block) : null
+    if (bytes === null) await utimes(path, new Date(), new Date()).catch(() => {})
+    else await writeFileAtomically(path, [bytes])
+    const size = bytes?.length ?? files.get(name) ?? 0
+    total += size - (files.get(name) ?? 0)
+    files.delete(name)
+    files.set(name, size)
+    for (const [old, oldSize] of files) {
+      if (total <= maxBytes) break
+      files.delete(old)
+      total -= oldSize
+      await rm(join(folder, old), { force: true })
+    }
+    return block
+  }
+  return (shard, cursor) => {
+    const key = `${dataset} ${shard} ${cursor.block} ${cursor.places}`
+    const name = `${shard}-${cursor.block}-${contentName(new TextEncoder().encode(key)).slice(0, 16)}`
+    const block = reading.get(name) ?? readOnce(name, shard, cursor).finally(() => reading.delete(name))
+    reading.set(name, block)
+    return block
+  }
+}
+
+/** The sizes of a folder's files by their names, the oldest first. */
+async function filesIn(folder: string): Promise<Map<string, number>> {
+  await mkdir(folder, { recursive: true })
+  const files = await Promise.all(
+    (await readdir(folder)).map(async (name) => ({ name, ...(await stat(join(folder, name))) })),
+  )
+  return new Map(files.sort((a, b) => a.mtimeMs - b.mtimeMs).map(({ name, size }) => [name, size]))
+}

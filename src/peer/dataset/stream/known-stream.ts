@@ -1,0 +1,167 @@
+// Opens the streamed dataset of a run that exists already. A peer needs only the run's validation set and its list of
+// files for that, which it has stored or gets from members, so it starts without reading the dataset.
+
+import { mkdir, readFile } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
+import { hash } from '../../../base/ids.js'
+import { bytesOfToken, type TokenArray } from '../../../base/tokens.js'
+import { UserError } from '../../../base/user-error.js'
+import { isLocalCorpus } from '../../../data/corpus-check.js'
+import { hubDataset, silentListener } from '../../../data/corpus-source.js'
+import { isHubReference, withoutRevision } from '../../../data/hub/reference.js'
+import { openRunTokenizer } from '../../../data/open-tokenizer.js'
+import { currentReaderVersion } from '../../../data/reader-versions.js'
+import { type FileList, maxFileListBytes, parseFileList } from '../../../data/stream/file-list.js'
+import { isCopyOf } from '../../../data/stream/source-files.js'
+import { MemberBlocks } from '../../../protocol/inner/member-blocks.js'
+import type { BulkName } from '../../../protocol/ports/mesh.js'
+import type { DataConfig } from '../../../protocol/swarmfile/data-schema.js'
+import { sourcesOf } from '../../../protocol/swarmfile/mixture.js'
+import { bytesUnder } from '../../../protocol/vectors/vector.js'
+import { writeFileAtomically } from '../../store/atomic.js'
+import type { RunPaths } from '../../store/run-paths.js'
+import { bytesNamed, type CorpusFetch, fetchFromMembers, onSharedMemory } from '../fetched-corpus.js'
+import { DatasetStream, formatOf, type StreamManifest, streamedDataset } from './dataset-stream.js'
+import { ReaderThreads } from './reader-threads.js'
+
+export type StreamPaths = Pick<RunPaths, 'fileList' | 'validationSet'>
+
+/** What a run knows about its streamed dataset besides the manifest. */
+export interface StreamFiles {
+  readonly fileList: Uint8Array
+  readonly heldOut: TokenArray
+}
+
+export async function storeStreamFiles(
+  paths: StreamPaths,
+  { fileList, heldOut }: StreamFiles,
+): Promise<void> {
+  await mkdir(dirname(paths.fileList), { recursive: true })
+  await writeFileAtomically(paths.fileList, [fileList])
+  await writeFileAtomically(paths.validationSet, [bytesUnder(heldOut.slice())])
+}
+
+/** Null unless both are stored and undamaged. */
+export async function storedStreamFiles(
+  paths: StreamPaths,
+  manifest: StreamManifest,
+): Promise<StreamFiles | null> {
+  const fileList = await bytesNamed(manifest.content, paths.fileList)
+  const heldOut = await bytesNamed(manifest.stream.heldOut, paths.validationSet)
+  return fileList && heldOut && { fileList, heldOut: onSharedMemory(heldOut, formatOf(manifest).isWide) }
+}
+
+/** @throws UserError if no member provides them */
+export async function fetchStreamFiles(wanted: CorpusFetch, manifest: StreamManifest): Promise<StreamFiles> {
+  const { isWide } = formatOf(manifest)
+  const fetch = (name: BulkName, content: string, atMost: number) =>
+    fetchFromMembers(wanted, name, hash(content), { atMost })
+  const heldBytes = manifest.heldOutTokens * bytesOfToken(isWide)
+  const [fileList, heldOut] = await Promise.all([
+    fetch({ kind: 'file-list' }, manifest.content, maxFileListBytes),
+    heldBytes === 0 ? new Uint8Array() : fetch({ kind: 'held-out' }, manifest.stream.heldOut, heldBytes),
+  ])
+  return { fileList, heldOut: onSharedMemory(heldOut, isWide) }
+}
+
+/** Whether a corpus names the sources of a list, in the same order. Sources on the hub may be at another commit. */
+async function hasSources({ sources }: FileList, corpus: string): Promise<boolean> {
+  const given = sourcesOf(corpus).map((source) => source.corpus)
+  const areSame = sources.map((source, i) => {
+    if (given.length !== sources.length || isHubReference(given[i]) !== (source.address !== undefined))
+      return false
+    return source.address === undefined
+      ? isCopyOf(source, given[i])
+      : withoutRevision(source.address) === withoutRevision(given[i])
+  })
+  return (await Promise.all(areSame)).every(Boolean)
+}
+
+/** The same for the list that a run has stored; false if it has none. */
+export const hasStoredSources = ({ fileList }: StreamPaths, corpus: string): Promise<boolean> =>
+  readFile(fileList).then(
+    (bytes) => hasSources(parseFileList(bytes), corpus),
+    () => false,
+  )
+
+/** The dataset as read from its files. @param corpus where its local sources are */
+async function streamOfFiles(
+  data: DataConfig,
+  corpus: string,
+  manifest: StreamManifest,
+  { fileList, heldOut }: StreamFiles,
+  warn: (message: string) => void,
+) {
+  const places = sourcesOf(corpus).map((source) => source.corpus)
+  const { rules = currentReaderVersion, stream } = manifest
+  const threads = new ReaderThreads({ data, rules, fileList, places, blockTokens: stream.blockTokens }, warn)
+  return streamedDataset(
+    new DatasetStream(threads, manifest, fileList),
+    manifest,
+    heldOut,
+    await openRunTokenizer(data),
+    corpus,
+  )
+}
+
+/**
+ * Reads the dataset from the hub or from this machine if it can, and otherwise gets its blocks from members.
+ *
+ * @param corpus where this machine is said to have it
+ * @param isGiven whether the user has named that place
+ * @throws UserError if there is another dataset in that place
+ */
+export async function knownStream(
+  data: DataConfig,
+  corpus: string,
+  isGiven: boolean,
+  files: StreamFiles,
+  wanted: CorpusFetch & { manifest: StreamManifest },
+) {
+  const { manifest, mesh, reporter } = wanted
+  const list = parseFileList(files.fileList)
+  const isHere = isGiven || isLocalCorpus(corpus)
+  if (isHere && !(await hasSources(list, corpus)))
+    throw new UserError(
+      'data',
+      `this peer's corpus is ${corpus}, but the run trains on other files, such as ${list.sources.map(({ address, files: [first] }) => address ?? (first.path || 'a single file')).join(' and ')}`,
+      "give --corpus a copy of the founder's dataset with the same names, or leave it out to get the tokens from members",
+    )
+  const isReadable =
+    (isHere || list.sources.every(({ address }) => address !== undefined)) &&
+    (await reachesHub(list, data, wanted))
+  if (isReadable) return streamOfFiles(data, corpus, manifest, files, (message) => reporter.warn(message))
+  reporter.note(
+    "This machine cannot read the run's dataset: fetching the tokens it needs from members. To use a local copy instead, pass its path with --corpus.",
+  )
+  const stream = new DatasetStream(
+    new MemberBlocks(mesh, formatOf(manifest), setTimeout),
+    manifest,
+    files.fileList,
+  )
+  return streamedDataset(
+    stream,
+    manifest,
+    files.heldOut,
+    await openRunTokenizer(data),
+    'tokens from other members',
+  )
+}
+
+/** A machine that has listed a source's files before does not ask the hub again, so it can resume during an outage. */
+async function reachesHub(
+  { sources }: FileList,
+  data: DataConfig,
+  { reporter }: CorpusFetch,
+): Promise<boolean> {
+  try {
+    for (const { address } of sources)
+      if (address !== undefined) await hubDataset(address, { ...silentListener, hasOtherSource: true }, data)
+    return true
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error
+    reporter.warn(error.message)
+    return false
+  }
+}

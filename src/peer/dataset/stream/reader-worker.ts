@@ -1,0 +1,57 @@
+// The thread that reads and tokenizes the blocks of a streamed dataset.
+import { parentPort, workerData } from 'node:worker_threads'
+import { type Report, serve } from '../../../base/node/thread-calls.js'
+import type { UserError } from '../../../base/user-error.js'
+import { documentReader } from '../../../data/corpus-source.js'
+import { usualColumn } from '../../../data/formats/columns.js'
+import { openRunTokenizer } from '../../../data/open-tokenizer.js'
+import type { ReaderVersion } from '../../../data/reader-versions.js'
+import { parseFileList } from '../../../data/stream/file-list.js'
+import { passageReader } from '../../../data/stream/passages.js'
+import { type Section, sectionsByShard } from '../../../data/stream/sections.js'
+import { ShardReader } from '../../../data/stream/shard-reader.js'
+import { hubFiles, localFiles } from '../../../data/stream/source-files.js'
+import { needsWide } from '../../../data/tokenizer.js'
+import type { DataConfig } from '../../../protocol/swarmfile/data-schema.js'
+
+export interface ReaderSetup {
+  readonly data: DataConfig
+  readonly rules: ReaderVersion
+  readonly fileList: Uint8Array
+  /** The path of each source on this machine. It is not needed for those on the hub. */
+  readonly places: readonly string[]
+  readonly blockTokens: number
+}
+
+/** `waiting` says why the hub cannot be read, and is null once it can. A warning is given once for each topic. */
+export type ReaderNotice =
+  | { readonly waiting: string | null }
+  | { readonly warning: string; readonly topic: string }
+
+const tell = (notice: ReaderNotice): void => parentPort?.postMessage({ notice } satisfies Report)
+
+async function openReader({ data, rules, fileList, places, blockTokens }: ReaderSetup): Promise<ShardReader> {
+  const list = parseFileList(fileList)
+  const tokenizer = await openRunTokenizer(data)
+  const reading = { column: data.column ?? usualColumn, template: data.template }
+  const documents = documentReader(data, rules, tokenizer)
+  const waiting = (cause: string | null) => tell({ waiting: cause })
+  const listener = { waiting, warn: waiting, fetching: () => {} }
+  const sources = list.sources.map((source, i) => {
+    const open =
+      source.address === undefined ? localFiles(places[i]) : hubFiles(source.address, data, listener)
+    return {
+      share: source.share,
+      sections: sectionsByShard(source, list),
+      passagesOf: passageReader({ tokenizer, reading, documents, ids: source.ids, open }),
+      onDamage: ({ file }: Section, { message, remedy }: UserError) =>
+        tell({
+          topic: `${i} ${file.path}`,
+          warning: `${message}. Training goes on without the parts that cannot be read. To include those that are still to come, ${remedy}; the run need not stop for that.`,
+        }),
+    }
+  })
+  return new ShardReader(sources, blockTokens, needsWide(tokenizer.vocabulary))
+}
+
+serve(parentPort, openReader(workerData))

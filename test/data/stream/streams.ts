@@ -1,0 +1,107 @@
+// Opens datasets for streaming as a founder does, and reads them without threads.
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { corpusSource, documentReader, silentListener } from '../../../src/data/corpus-source.js'
+import { currentReaderVersion } from '../../../src/data/reader-versions.js'
+import { passageReader } from '../../../src/data/stream/passages.js'
+import { sectionsByShard, sectionsOf } from '../../../src/data/stream/sections.js'
+import { ShardReader } from '../../../src/data/stream/shard-reader.js'
+import { localFiles } from '../../../src/data/stream/source-files.js'
+import { surveyDataset } from '../../../src/data/stream/survey.js'
+import type { Tokenizer } from '../../../src/data/tokenizer.js'
+import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
+import { type Block, firstCursor } from '../../../src/protocol/inner/token-stream.js'
+import { sourcesOf } from '../../../src/protocol/swarmfile/mixture.js'
+
+/** Gives each test an empty folder, and returns a function that writes files there. Call this in a `describe`. */
+export function datasetFolder(): (files?: Readonly<Record<string, string | Uint8Array>>) => string {
+  let folder = ''
+  beforeEach(() => {
+    folder = mkdtempSync(join(tmpdir(), 'skein-stream-'))
+  })
+  afterEach(() => rmSync(folder, { recursive: true }))
+  return (files = {}) => {
+    for (const [name, content] of Object.entries(files)) {
+      mkdirSync(dirname(join(folder, name)), { recursive: true })
+      writeFileSync(join(folder, name), content)
+    }
+    return folder
+  }
+}
+
+/** Documents such as `<web 12> geese geese`, of different lengths. */
+export const documents = (kind: string, count: number, first = 0): string[] =>
+  Array.from({ length: count }, (_, i) => `<${kind} ${first + i}>${' geese'.repeat((7 * i) % 23)}`)
+
+export const jsonLines = (texts: readonly string[]): string =>
+  texts.map((text) => `${JSON.stringify({ text })}\n`).join('')
+
+export const namesIn = (text: string): string[] => text.match(/<[a-z]+ \d+>/g) ?? []
+
+interface Settings {
+  readonly shards?: number
+  readonly heldOut?: number
+  readonly seed?: number
+  readonly blockTokens?: number
+  readonly tokenizer?: Tokenizer
+  readonly column?: string
+}
+
+export async function openStream(corpus: string, settings: Settings = {}) {
+  const {
+    shards = 4,
+    heldOut = 0,
+    seed = 1,
+    blockTokens = 4_096,
+    tokenizer = byteTokenizer,
+    column,
+  } = settings
+  const rules = currentReaderVersion
+  const found = await Promise.all(
+    sourcesOf(corpus).map(async (source) => ({
+      ...source,
+      files: await corpusSource(
+        { corpus: source.corpus, column, mayStream: true },
+        silentListener,
+        rules,
+        tokenizer,
+      ),
+    })),
+  )
+  const reading = { column: column ?? 'text' }
+  const survey = await surveyDataset(found, { ...reading, shards, heldOut, seed, tokenizer })
+  const damage: string[] = []
+  const sources = survey.list.sources.map((source, i) => ({
+    share: source.share,
+    sections: sectionsByShard(source, survey.list),
+    passagesOf: passageReader({
+      tokenizer,
+      reading,
+      documents: documentReader({}, rules),
+      ids: source.ids,
+      open: localFiles(found[i].corpus),
+    }),
+    onDamage: (_: unknown, { message }: Error) => damage.push(message),
+  }))
+  const newReader = () => new ShardReader(sources, blockTokens, false)
+
+  /** A shard's blocks up to the one in which it begins to repeat itself. */
+  const blocksOf = async (shard: number, most = Number.POSITIVE_INFINITY): Promise<Block[]> => {
+    const [reader, blocks] = [newReader(), [] as Block[]]
+    while (blocks.length < most && !blocks.at(-1)?.hasRepeated)
+      blocks.push(await reader.read(shard, blocks.at(-1)?.next ?? firstCursor))
+    return blocks
+  }
+  /** The tokens of all sections of the first source that are trained on, in the order of their files. */
+  const allTokens = async (): Promise<number[]> => {
+    const [source] = survey.list.sources
+    const sections = sectionsOf(source, survey.list).slice(source.heldOut)
+    const parts: number[][] = []
+    for (const section of sections.sort((a, b) => a.file.path.localeCompare(b.file.path) || a.from - b.from))
+      for await (const passage of sources[0].passagesOf(section)) parts.push([...passage()])
+    return parts.flat()
+  }
+  const textOf = (blocks: readonly Block[]) => tokenizer.decode(blocks.flatMap(({ tokens }) => [...tokens]))
+  return { ...survey, sources, damage, newReader, blocksOf, allTokens, textOf }
+}

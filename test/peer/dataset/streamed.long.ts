@@ -1,0 +1,166 @@
+// Real peers on a streamed dataset: from the hub through an outage, from members, and with a damaged file.
+import assert from 'node:assert/strict'
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
+import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
+import { peerPaths, runPaths } from '../../../src/peer/store/run-paths.js'
+import { parseGenesis } from '../../../src/protocol/swarmfile/genesis.js'
+import { decodeBlock } from '../../../src/protocol/wire/block.js'
+import { type OpenTrainer, openTrainer } from '../../../src/training/engine/threads/thread-trainer.js'
+import { HubServer } from '../../data/hub/hub-server.js'
+import { documentsIn, webDataset } from '../../data/hub/web-dataset.js'
+import { documents, jsonLines } from '../../data/stream/streams.js'
+import { endless, Nest, type RunningPeer, ticketOf, tinySwarm } from '../peers.js'
+
+const sentences = Array.from(
+  { length: 50 },
+  (_, i) => `Goose ${i} follows goose ${i + 1} to the south.`,
+).join(' ')
+const real = { engine: 'onnx-cpu' } as const
+
+describe('A run on a streamed dataset', () => {
+  const nest = new Nest()
+  const given = process.env
+  let hub: HubServer
+  beforeEach(async () => {
+    await nest.open()
+    hub = new HubServer(webDataset(sentences, { files: 1_024, fileBytes: 1e8 }))
+    process.env = { ...given, HF_ENDPOINT: await hub.open(), XDG_CACHE_HOME: nest.folder('cache') }
+  })
+  afterEach(async () => {
+    process.env = given
+    await nest.close()
+    await hub.close()
+  })
+  const onHub = { shards: 4, corpus: 'hf://allenai/c4/en' }
+  const genesisOf = async (name: string) =>
+    parseGenesis(await readFile(runPaths(nest.folder(name)).genesis, 'utf8'))
+  const warnings = (peer: RunningPeer) => peer.of('warning').map(({ message }) => message)
+
+  /** The text of the blocks in a peer's cache, by shard and number. */
+  async function blocksOf(name: string): Promise<Map<string, string>> {
+    const { blockTokens } = (await genesisOf(name)).data.stream!
+    const folder = peerPaths(nest.folder(name), name).blocks
+    const blocks = new Map<string, string>()
+    for (const file of await readdir(folder)) {
+      const { tokens } = decodeBlock(await readFile(join(folder, file)), { blockTokens, isWide: false })
+      blocks.set(file.replace(/-\w+$/, ''), byteTokenizer.decode(tokens))
+    }
+    return blocks
+  }
+
+  it('starts on 100 GB with a budget of 10B tokens, and gives each worker documents of its own', async () => {
+    const swarm = tinySwarm({ ...endless, data: onHub, stop: { tokens: 1e10 } }, ['anser', 'branta'])
+    const anser = nest.start({ name: 'anser', founder: true, swarm, corpus: null, ...real, slowdown: 20 })
+    const branta = nest.start({
+      name: 'branta',
+      corpus: null,
+      ...(await ticketOf(anser)),
+      ...real,
+      slowdown: 20,
+    })
+    for (const name of ['anser', 'branta'])
+      await anser.next('applied', ({ worker, version }) => worker === name && version > 4)
+    await Promise.all([anser.stop(), branta.stop()])
+    const shardsOf = (name: string) => [
+      ...new Set(anser.of('assigned').flatMap(({ worker, shard }) => (worker === name ? shard : []))),
+    ]
+    assert.deepEqual([...shardsOf('anser'), ...shardsOf('branta')].sort(), [0, 1])
+    const read = documentsIn(
+      [...(await blocksOf('anser')).values(), ...(await blocksOf('branta')).values()].join('\n'),
+    )
+    assert.equal(new Set(read).size, read.length)
+    assert.ok(new Set(read.map((number) => number.split('-')[0])).size >= 16)
+    assert.ok(hub.sent < 2e8, `${hub.sent} bytes`)
+  })
+
+  it('takes no rounds while the hub is down and nothing is at hand, and then goes on by itself', async () => {
+    const swarm = tinySwarm({ ...endless, data: onHub, localSteps: 1 })
+    const whileDown: OpenTrainer = (...asked) => {
+      hub.isDown = true
+      return openTrainer(...asked)
+    }
+    const anser = nest.start({ name: 'anser', founder: true, swarm, corpus: null }, undefined, whileDown)
+    await anser.next('paused', ({ paused, forData }) => paused && forData === true)
+    await anser.next('warning', ({ message }) => /dataset.*503/.test(message))
+    hub.isDown = false
+    await anser.next('applied')
+    assert.deepEqual(
+      anser
+        .of('assigned')
+        .slice(0, 2)
+        .map(({ position }) => position),
+      [0, 0],
+    )
+  })
+
+  it('resumes during an outage, on what it has read ahead', async () => {
+    const swarm = tinySwarm({ data: onHub, stop: { versions: 6 } })
+    const anser = { name: 'anser', founder: true, swarm, corpus: null, ...real }
+    await nest.start({ ...anser, stopAfter: 2 }).ended
+    hub.isDown = true
+    const resumed = nest.start({ ...anser, resume: true })
+    assert.equal((await resumed.ended).kind, 'finished')
+    assert.deepEqual(
+      resumed.of('assigned').map(({ position }) => position),
+      [6, 9, 12, 15],
+    )
+  })
+
+  async function localFolder(damaged: boolean): Promise<string> {
+    const folder = nest.folder('texts')
+    await mkdir(folder, { recursive: true })
+    for (let file = 0; file < 9; file++) {
+      const whole = gzipSync(jsonLines(documents('web', 60, 60 * file)))
+      await writeFile(
+        join(folder, `${file}.json.gz`),
+        damaged && file === 4 ? whole.subarray(0, whole.length - 99) : whole,
+      )
+    }
+    return folder
+  }
+
+  it('serves its blocks to a worker without the files', async () => {
+    const swarm = tinySwarm({ ...endless, data: { shards: 2, tokens: 20_000 } }, ['anser', 'branta'])
+    const anser = nest.start({
+      name: 'anser',
+      founder: true,
+      swarm,
+      corpus: await localFolder(false),
+      ...real,
+      slowdown: 20,
+    })
+    const branta = nest.start({
+      name: 'branta',
+      corpus: null,
+      ...(await ticketOf(anser)),
+      ...real,
+      slowdown: 20,
+    })
+    await anser.next('applied', ({ worker, version }) => worker === 'branta' && version > 10)
+    await Promise.all([anser.stop(), branta.stop()])
+    assert.match(warnings(branta).join('\n'), /fetching the tokens it needs from members/)
+    const [served, fetched] = [await blocksOf('anser'), await blocksOf('branta')]
+    assert.ok(fetched.size > 1)
+    for (const [block, text] of fetched) assert.equal(served.get(block), text)
+  })
+
+  it('skips a truncated file with a warning, accepts its repair, and refuses another dataset', async () => {
+    const swarm = tinySwarm({ ...endless, data: { shards: 1, tokens: 20_000, heldOut: 0 }, localSteps: 50 })
+    const options = { name: 'anser', founder: true, swarm, corpus: await localFolder(true), ...real }
+    const first = nest.start(options)
+    await first.next('warning', ({ message }) =>
+      /4\.json\.gz is not a complete gzip file.*goes on without/.test(message),
+    )
+    await first.next('applied')
+    await first.stop()
+    await localFolder(false)
+    const second = nest.start({ ...options, resume: true })
+    await second.next('applied')
+    await second.stop()
+    await assert.rejects(nest.start({ ...options, resume: true, corpus: nest.corpus }).ended, {
+      message: /the run trains on other files, such as 0\.json\.gz/,
+    })
+  })
+})
