@@ -8,6 +8,7 @@ import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Generation, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
 import type { ExactMatch } from '../inner/exact-match.js'
 import type { BatchShare } from '../inner/round-plan.js'
+import type { StreamPlace } from '../inner/token-stream.js'
 import type { Gains } from '../outer/harm.js'
 import type { Round } from '../ports/trainer.js'
 import type { Revocation } from '../wire/fields.js'
@@ -331,6 +332,8 @@ export type Effect =
       /** Where to start, as for a regular round; null to continue from the previous round without a leader. */
       readonly from: { readonly base: Version; readonly without: readonly AssignmentId[] } | null
       readonly round: Omit<Round, 'theta'>
+      /** In a streamed dataset, where the worker's data goes on according to its own ledger. */
+      readonly place?: StreamPlace
       /** What was trained without a leader before this round. */
       readonly trained: TrainedApart
       /** An average with another peer of the branch, to be applied before the first step. */

@@ -9,6 +9,7 @@ import {
   type Cursor,
   firstCursor,
   type StreamOrder,
+  type StreamPlace,
   type TokenStream,
 } from './token-stream.js'
 
@@ -51,7 +52,7 @@ export class TokenFeed implements TokenStream {
   #isReadingAhead = false
   #patienceMs = Number.POSITIVE_INFINITY
   /** Where the worker's data goes on, in case it has to train without a leader. */
-  #next: Pick<PlannedRound, 'shard' | 'position'> | null = null
+  #next: StreamPlace | null = null
 
   constructor(private readonly parts: FeedParts) {
     this.blockTokens = parts.blockTokens
@@ -124,9 +125,13 @@ export class TokenFeed implements TokenStream {
    * Moves a round without a leader to where this worker's data goes on, as it knows the way to no other place.
    *
    * @param taken the steps that it has taken without a leader so far
-   * @throws Error if it has had no round yet
+   * @param stored where its data went on before it was restarted
+   * @throws Error if it does not know that
    */
-  continued<Round extends PlannedRound>(round: Round, taken: number): Round {
+  continued<Round extends PlannedRound>(round: Round, taken: number, stored?: StreamPlace): Round {
+    if (stored?.cursor !== undefined)
+      this.#trailOf(stored.shard).cursors.set(stored.cursor.block, stored.cursor)
+    this.#next ??= stored ?? null
     if (this.#next === null) throw new Error('only a leader can tell it where the dataset goes on')
     const { steps, plan } = round
     const position = this.#next.position + taken

@@ -37,6 +37,13 @@ export interface Bookmark {
   readonly epochSteps?: number
 }
 
+/** A position in a shard, with a cursor before it if one is known. */
+export interface StreamPlace {
+  readonly shard: number
+  readonly position: number
+  readonly cursor?: Cursor
+}
+
 /** What an assignment says about its shard, if the dataset is streamed. */
 export interface StreamOrder {
   /** A cursor at or before the round's data; absent until a round on the shard has been applied. */

@@ -76,6 +76,7 @@ describe('The feed of a streamed dataset', () => {
     const { feed } = countingFeed()
     const apart = { shard: 3, position: 7, steps: 5 }
     assert.throws(() => feed.continued(apart, 0), /only a leader/)
+    assert.equal(feed.continued(apart, 10, { shard: 1, position: 50, cursor: cursorAt(15) }).position, 60)
     feed.finish(round, 5)
     assert.deepEqual(feed.continued(apart, 10), { shard: 0, position: 35, steps: 5, scheduled: 7 })
   })

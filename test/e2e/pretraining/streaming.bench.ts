@@ -79,7 +79,7 @@ describe('Streaming', () => {
         `a${turn}`,
       )
       const { ticket } = recordsOf(parsed(await founder.shows('"ticket"')), 'listening')[0]
-      const joiner = await timed('joiner', 'join', ticket!, '--out', `b${turn}`)
+      const joiner = await timed('joiner', 'join', ticket!, '--role', 'worker', '--out', `b${turn}`)
       await Promise.all([stop(joiner), stop(founder)])
       await stop(await timed('resumed peer', 'up', '--resume', '--out', `a${turn}`))
     }

@@ -107,7 +107,7 @@ export class ApartWork {
   async #train(attempt: Attempt, effect: EffectOf<'train-apart'>, theta: LoadTheta): Promise<void> {
     const { trainer, rounds, time, dispatch, ensureShard, records, setup } = this.parts
     const { from, mix } = effect
-    const round = this.parts.feed?.continued(effect.round, effect.trained.steps) ?? effect.round
+    const round = this.parts.feed?.continued(effect.round, effect.trained.steps, effect.place) ?? effect.round
     const origin =
       from && (await wholeOf((await rounds.startFrom(requireTheta(from.base, theta), from.without)).position))
     let position = origin ?? (await this.#currentPosition())

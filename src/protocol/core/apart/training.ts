@@ -8,6 +8,7 @@
 import type { PeerId } from '../../../base/ids.js'
 import { hash32, stream, uniform } from '../../../base/random.js'
 import { sum } from '../../../base/statistics.js'
+import type { StreamPlace } from '../../inner/token-stream.js'
 import { draw, probabilities } from '../../outer/shard-sampling.js'
 import type { Round } from '../../ports/trainer.js'
 import { horizonOf } from '../../recipe/horizon.js'
@@ -16,7 +17,7 @@ import { innerRate, rateFactorOf, ratesBetween, runLengthInSteps } from '../../r
 import { apartMs } from '../deadlines.js'
 import type { NewEvent } from '../events.js'
 import { currentEpochPlan, currentStopRule, stopReason, timeLimitOf } from '../leading/stop.js'
-import { siteOf } from '../ledger/ledger.js'
+import { nextInterval, openAssignmentsOf, siteOf } from '../ledger/ledger.js'
 import { type Apart, stepsBeyond } from '../ledger/stints.js'
 import type { PeerSetup, PeerState } from '../state.js'
 import { changeApart, changeWorker, emit, report, type StepContext, warn } from '../step-context.js'
@@ -46,6 +47,7 @@ export function trainApartIfDue(ctx: StepContext): void {
   const from = trained.steps === 0 ? startingPoint(ctx.state, trained) : null
   emit(ctx, {
     type: 'train-apart',
+    ...placeInStream(ctx.state),
     from,
     round: withPlan(ctx, nextRound(setup, trained), trained),
     ...planExchange(setup.self.id, apart),
@@ -100,6 +102,15 @@ function nextRound({ self, run, shardSizes, scheduleSteps }: PeerSetup, trained:
   if (self.siteDataset === undefined) return { shard, position, steps: run.localSteps, order }
   const most = Math.min(run.localSteps, Math.ceil(self.siteDataset.passSteps))
   return { shard: 0, position: steps, steps: Math.max(leastSteps(self.siteDataset, run), most), order }
+}
+
+/** A replica that is restarted without a leader has only its ledger to tell it where it was in a streamed dataset. */
+function placeInStream({ replica, setup: { self } }: PeerState): { place?: StreamPlace } {
+  const shard = replica?.ledger.members.get(self.id)?.shard
+  if (replica === null || shard === undefined) return {}
+  const own = replica.ledger.shards[shard]
+  const { position } = openAssignmentsOf(replica.ledger, self.id).at(0) ?? nextInterval(own, 1)
+  return { place: { shard, position, cursor: own.cursor } }
 }
 
 /** With a recipe, adds the round's learning rates, which decay towards this worker's estimate of the run's end. */
