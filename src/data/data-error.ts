@@ -14,6 +14,18 @@ export class MissingColumn extends UserError {
   }
 }
 
+/** A part of a file could not be downloaded. */
+export class DownloadFailed extends UserError {
+  /** @param isDamaged whether the server says that the file is missing, or gives less of it than it has listed */
+  constructor(
+    message: string,
+    readonly isDamaged: boolean,
+    cause: unknown,
+  ) {
+    super('data', message, 'run the command again: it continues from there', { cause })
+  }
+}
+
 /** The entry for a file that is skipped. It leaves the path out of the reason, so that equal reasons are listed together. */
 export const skippedFor = ({ message, remedy }: UserError, path: string, bytes?: number): LeftOut => ({
   path,

@@ -38,7 +38,11 @@ export function modelCard(
     parameters: whole(parameters),
     method: adapter !== undefined && `LoRA of rank ${adapter.rank}, on a base in ${adapter.baseBits} bits`,
     checkpoint: data !== undefined && name,
-    'trained on': data !== undefined && sized(data.trainTokens, data.packing?.conversations),
+    'trained on':
+      data !== undefined &&
+      (data.stream === undefined
+        ? sized(data.trainTokens, data.packing?.conversations)
+        : 'a sample of a streamed dataset'),
     'held out':
       data !== undefined &&
       (data.heldOutTokens === 0 ? 'nothing' : sized(data.heldOutTokens, data.packing?.heldOut)),

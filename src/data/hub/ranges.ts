@@ -1,8 +1,7 @@
 // Fetches ranges of a file on the hub, and retries those that arrive incomplete.
 import { setTimeout } from 'node:timers/promises'
 import { downloadFile, type HubApiError } from '@huggingface/hub'
-import type { UserError } from '../../base/user-error.js'
-import { dataError } from '../data-error.js'
+import { DownloadFailed } from '../data-error.js'
 import { reusingLink } from './download-link.js'
 import {
   accessTo,
@@ -41,7 +40,7 @@ export function rangesOf(
     file ??= open()
     const part = new Uint8Array((await (await file)?.slice(start, end).arrayBuffer()) ?? [])
     if (part.length === end - start) return part
-    throw new Error(`received only ${part.length} of ${end - start} bytes`)
+    throw new ShortAnswer(`received only ${part.length} of ${end - start} bytes`)
   }
   return async (start, end) => {
     checkOnline(`${name}/${path}`, place)
@@ -62,9 +61,11 @@ export function rangesOf(
 const isDeniedByHub = (error: unknown, { endpoint }: HubEndpoint): error is HubApiError =>
   isRefusal(error) && [401, 403].includes(error.statusCode) && error.url.startsWith(endpoint)
 
-const interrupted = (name: string, at: number, bytes: number, cause: unknown): UserError =>
-  dataError(
+class ShortAnswer extends Error {}
+
+const interrupted = (name: string, at: number, bytes: number, cause: unknown): DownloadFailed =>
+  new DownloadFailed(
     `the download of ${name} stopped after ${at} of ${bytes} bytes: ${reasonOf(cause)}`,
-    'run the command again: it continues from there',
+    cause instanceof ShortAnswer || (isRefusal(cause) && [404, 410, 416].includes(cause.statusCode)),
     cause,
   )

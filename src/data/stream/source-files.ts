@@ -3,11 +3,10 @@
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { contentName } from '../../base/node/content-name.js'
-import type { UserError } from '../../base/user-error.js'
 import type { SplitRequest } from '../choose-splits.js'
 import { rootOf } from '../corpus-files.js'
 import { hubDataset } from '../corpus-source.js'
-import { dataError } from '../data-error.js'
+import { DownloadFailed, dataError } from '../data-error.js'
 import { type DataFile, localFile } from '../data-file.js'
 import type { HubListener } from '../hub/hub.js'
 import { hubReference } from '../hub/reference.js'
@@ -57,7 +56,8 @@ export function hubFiles(address: string, splits: SplitRequest, listener: Outage
         listener.waiting(null)
         return result
       } catch (error) {
-        if (isDamage(error as UserError)) throw error
+        if (error instanceof DownloadFailed && error.isDamaged)
+          throw dataError(error.message, 'ask its owner to upload it again')
         listener.waiting((error as Error).message)
         await setTimeout(ms)
       }
@@ -71,10 +71,4 @@ export function hubFiles(address: string, splits: SplitRequest, listener: Outage
     if (file === undefined) throw dataError(`${address} has no file ${path}`, 'check HF_ENDPOINT')
     return { ...file, read: (start, end) => patiently(() => file.fetch!(start, end)) }
   }
-}
-
-/** Whether the hub has answered that a file is missing, or shorter than it has listed. */
-function isDamage({ cause }: UserError): boolean {
-  const { statusCode = 0, message = '' } = (cause ?? {}) as { statusCode?: number; message?: string }
-  return [404, 410, 416].includes(statusCode) || message.startsWith('received only')
 }

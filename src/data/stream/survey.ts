@@ -6,14 +6,16 @@ import { sum } from '../../base/statistics.js'
 import { type TokenArray, tokensFrom } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import type { SourceShare } from '../../protocol/ports/corpus-summary.js'
+import type { DataLayout } from '../../protocol/swarmfile/data-layout.js'
 import type { WeightedSource } from '../../protocol/swarmfile/mixture.js'
 import { rootOf } from '../corpus-files.js'
 import type { CorpusSource } from '../corpus-source.js'
 import { CorpusStats } from '../corpus-stats.js'
-import { MissingColumn, skippedFor } from '../data-error.js'
+import { DownloadFailed, MissingColumn, skippedFor } from '../data-error.js'
 import type { DataFile } from '../data-file.js'
 import { isDocument } from '../documents/read.js'
 import { decompressed, isCompressed, streamOf } from '../formats/bytes.js'
+import { usualColumn } from '../formats/columns.js'
 import { type Reading, withoutText } from '../formats/documents.js'
 import { formatReference, hubReference } from '../hub/reference.js'
 import { joined } from '../tokenize.js'
@@ -27,7 +29,7 @@ export interface FoundSource extends WeightedSource {
   readonly files: CorpusSource
 }
 
-export interface SurveyOptions extends Omit<FileList, 'sources'>, Pick<Reading, 'column' | 'template'> {
+export interface SurveyOptions extends Omit<FileList, 'sources'>, Pick<Reading, 'template'>, DataLayout {
   readonly tokenizer: Tokenizer
   /** The largest share of the dataset to hold out. */
   readonly heldOut: number
@@ -78,7 +80,7 @@ async function surveySource(
   options: SurveyOptions,
   found: CorpusStats,
 ) {
-  const { tokenizer, column, template } = options
+  const { tokenizer, column = usualColumn, template } = options
   const { revision, documents, ids } = files
   const address = revision === null ? undefined : formatReference({ ...hubReference(corpus), revision })
   const root = address === undefined ? rootOf(corpus) : hubReference(corpus).dataset
@@ -121,7 +123,7 @@ async function surveySource(
       if (ids !== undefined) found.readsAs(opened.get(section.file)!.name, { form: 'token ids' })
       return joined(parts).subarray(0, most)
     } catch (error) {
-      if (!(error instanceof UserError) || error instanceof UnfitDataset || isOfHub(error)) throw error
+      if (!isDamage(error)) throw error
       failures.push(error)
       found.skip(skippedFor(error, opened.get(section.file)!.name, section.file.bytes))
       return null
@@ -170,8 +172,11 @@ async function surveySource(
   return { listed: { ...source, heldOut }, heldOut: heldParts, example, tokens }
 }
 
-/** A download that fails says nothing about its file. */
-const isOfHub = ({ message }: UserError): boolean => message.startsWith('the download of ')
+/** Whether an error is the fault of one file, and not of the dataset or the hub. */
+const isDamage = (error: unknown): error is UserError =>
+  error instanceof DownloadFailed
+    ? error.isDamaged
+    : error instanceof UserError && !(error instanceof UnfitDataset)
 
 const spread = <Item>(items: readonly Item[], most: number): Item[] =>
   items.filter((_, i) => i % Math.ceil(items.length / most) === 0)
@@ -196,12 +201,12 @@ const growthSampleBytes = 2 ** 18
 async function growthOf(files: readonly DataFile[]): Promise<number> {
   let [before, after] = [0, 0]
   for (const { name, bytes, read } of files) {
-    const head = await read(0, Math.min(bytes, growthSampleBytes))
-    before += head.length
     try {
+      const head = await read(0, Math.min(bytes, growthSampleBytes))
+      before += head.length
       for await (const piece of decompressed(name, streamOf(head), 2 ** 14)) after += piece.length
     } catch {
-      // The sample ends in the middle of the file.
+      // The sample ends in the middle of the file. Other errors recur when its sections are read.
     }
   }
   return after > before ? after / before : usualGrowth

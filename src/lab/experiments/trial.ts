@@ -6,6 +6,7 @@ import { programVersion } from '../../base/node/program-version.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { writeCheckpoint } from '../../peer/checkpoints/run-checkpoints.js'
 import { initialParameters, warmStartOf } from '../../peer/checkpoints/warm-start.js'
+import type { Dataset } from '../../peer/dataset/dataset.js'
 import { declared } from '../../peer/dataset/site-dataset.js'
 import { effectiveGenesis, foundRun } from '../../peer/join/founding.js'
 import { cachedBase } from '../../peer/pretrained/base-file.js'
@@ -113,6 +114,7 @@ interface Trial {
   /** One for all peers, or in a federated run one for each. */
   readonly texts: readonly { readonly setup: TrainerSetup; readonly text?: SiteDataset }[]
   readonly run: Pick<VirtualRun, 'id' | 'genesis' | 'figures' | 'tokenizer'>
+  readonly stream: Dataset['stream']
   /** Everything that gradients depend on besides the configuration and rounds of the run. */
   readonly inputs: Readonly<Record<string, unknown>>
 }
@@ -141,7 +143,14 @@ async function prepare(written: SwarmFile, options: TrialOptions): Promise<Trial
   // Without a random nonce, the same file and text always give the same run id.
   const genesis = { ...foundRun(file, manifest, start, peerId(peers[0].name)), nonce: 'virtual' }
   const inputs = { manifest, start, engine, device, threads, microBatch, program: programVersion() }
-  return { file, options, texts, run: { id: runIdOf(genesis, sha256), genesis, figures, tokenizer }, inputs }
+  return {
+    file,
+    options,
+    texts,
+    run: { id: runIdOf(genesis, sha256), genesis, figures, tokenizer },
+    stream: dataset.stream,
+    inputs,
+  }
 }
 
 /** Executes the run with real gradients. */
@@ -162,6 +171,7 @@ async function compute(trial: Trial, record: TrialOptions['record']): Promise<vo
     await play(file, { figures: run.figures, task: tasks[0], siteData, write, record, signal })
   } finally {
     for (const trainer of trainers) await trainer.close()
+    await trial.stream?.close()
   }
 }
 

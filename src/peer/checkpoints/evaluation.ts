@@ -128,7 +128,9 @@ export class Evaluation {
       this.#hasInitialAnswers ||= version === 0
       return this.report({ type: 'answers', version, answers, ...(await this.#exactMatch(version, theta)) })
     }
-    const prompt = promptIn(tokensToShow(tokens))
+    const shown = tokensToShow(tokens)
+    // A streamed dataset without a validation set has no tokens at hand.
+    const prompt = promptIn(shown.length > 0 ? shown : tokenizer.encode('\n'))
     const endings = endsOf(tokenizer).map((id) => [id])
     const { most, least, temperature } = sample
     const { parameters, frozen = parameters } = engine.info

@@ -21,6 +21,7 @@ const originSchema = z.object({
       content: z.string().optional(),
       trainTokens: z.number(),
       heldOutTokens: z.number(),
+      stream: z.object({}).optional(),
       learned: z.literal('answers').optional(),
       chats: chatFactsSchema.optional(),
       packing: z.object({ conversations: z.number(), heldOut: z.number() }).optional(),

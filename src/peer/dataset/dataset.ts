@@ -62,8 +62,8 @@ export interface Dataset {
 }
 
 /** Where the prompts of samples come from. */
-export const tokensToShow = ({ train, heldOut }: TokenSplit): Tokens =>
-  openTokens(heldOut.length > 0 ? heldOut : train)
+export const tokensToShow = ({ train, heldOut, stream }: TokenSplit): Tokens =>
+  openTokens(heldOut.length > 0 || stream !== undefined ? heldOut : train)
 
 export interface LoadOptions {
   /** The version of the rules for reading text that applied when the run was founded. */

@@ -31,6 +31,7 @@ import { isStreamed } from '../dataset/stream/dataset-stream.js'
 import {
   fetchStreamFiles,
   knownStream,
+  type StreamAccess,
   storedStreamFiles,
   storeStreamFiles,
 } from '../dataset/stream/known-stream.js'
@@ -105,8 +106,9 @@ async function commonText(
   const everywhere = publicCorpus(genesis)
   const path =
     pinRevision(corpus, everywhere) ?? everywhere ?? swarm?.run.data.corpus ?? genesis.run.data.corpus
+  // A member's own copy may be that of another stage.
+  const mayBeOutdated = options.resume && !options.founder && canHaveStages(genesis)
   if (isStreamed(manifest)) {
-    if (needsNoData(options, run)) return emptyDataset(run, manifest)
     const paths = runPaths(folder)
     let files = await storedStreamFiles(paths, manifest)
     if (files === null) {
@@ -114,7 +116,14 @@ async function commonText(
       files = await fetchStreamFiles(wanted, manifest)
       await storeStreamFiles(paths, files)
     }
-    return knownStream(run.data, path, corpus !== null, files, { ...wanted, manifest })
+    const open = (access: StreamAccess) => knownStream(run.data, access, { ...wanted, manifest }, files)
+    // A holder only passes the list of files and the validation set on to peers that join.
+    if (needsNoData(options, run)) return open('members')
+    return open(corpus === null && isMissingHere(path) ? 'hub' : { corpus: path }).catch((error) => {
+      if (!(error instanceof UserError && mayBeOutdated)) throw error
+      reporter.warn(error.message)
+      return open('hub')
+    })
   }
   if (needsNoData(options, run)) {
     const isCommon = path === builtinName || everywhere !== null || manifest.byShards !== undefined
@@ -136,8 +145,6 @@ async function commonText(
     checkDataset(dataset, genesis)
     return dataset
   } catch (error) {
-    // A member's own copy may be that of another stage.
-    const mayBeOutdated = options.resume && !options.founder && canHaveStages(genesis)
     if (!(error instanceof UserError && (path === everywhere || mayBeOutdated))) throw error
     reporter.warn(error.message)
     return fromMembers()

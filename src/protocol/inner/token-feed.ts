@@ -16,6 +16,19 @@ import {
 /** Reads the block that begins at a cursor. The result depends on nothing else, so it can be cached. */
 export type ReadBlock = (shard: number, cursor: Cursor) => Promise<Block>
 
+/** Keeps the latest blocks in memory, for a worker without a cache on disk. */
+export function keptInMemory(read: ReadBlock, blocks: number): ReadBlock {
+  const kept = new Map<string, Promise<Block>>()
+  return (shard, cursor) => {
+    const key = `${shard} ${cursor.block}`
+    const block = kept.get(key) ?? read(shard, cursor)
+    block.catch(() => kept.delete(key))
+    kept.set(key, block)
+    for (const old of [...kept.keys()].slice(0, -blocks)) kept.delete(old)
+    return block
+  }
+}
+
 export interface FeedParts {
   readonly read: ReadBlock
   readonly blockTokens: number

@@ -68,6 +68,8 @@ export interface BatchShape {
 
 /** Gives the batches of a stream. The rows of each block come in random order, and every token is a target once. */
 export class StreamedBatches {
+  /** The batch that was read last. It has only zeros before the first, on which a step can be timed. */
+  current: Int32Array
   /** The blocks of the latest step and of the one after it. */
   #blocks = new Map<string, Promise<TokenArray>>()
 
@@ -75,7 +77,9 @@ export class StreamedBatches {
     private readonly stream: TokenStream,
     private readonly shape: BatchShape,
     private readonly seed: number,
-  ) {}
+  ) {
+    this.current = new Int32Array(shape.batch * (shape.context + 1))
+  }
 
   /** @param next the position of the following step, whose blocks are requested meanwhile */
   async batchAt(shard: number, position: number, next = position): Promise<Int32Array> {
@@ -95,6 +99,7 @@ export class StreamedBatches {
     const ids_BT1 = new Int32Array(batch * (context + 1))
     for (const [i, { tokens, block, row }] of rows.entries())
       ids_BT1.set(batchOf(await tokens, 0, 1, 1, context, row, this.seed + block), i * (context + 1))
+    this.current = ids_BT1
     return ids_BT1
   }
 

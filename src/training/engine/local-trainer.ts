@@ -79,17 +79,23 @@ type TrainedModel = Architecture &
     readonly text: (Pick<TextModel, 'context'> & Partial<TextModel>) | null
   }
 
-/** The batches of a trainer. @param replayed gives the conversations that fill up its rows */
+/**
+ * The batches of a trainer.
+ *
+ * @param replayed gives the conversations that fill up its rows
+ * @param streamed gives the text of the current step instead, if the dataset is streamed
+ */
 export function dataOf(
   model: TrainedModel,
   setup: TrainerSetup,
   replayed: () => readonly ReplaySample[],
+  streamed?: () => Int32Array,
 ): DataLoader {
-  const tokens = openSplit(setup.tokens)
-  const { promptDropout } = setup.inner
-  if (setup.replay === undefined) return createDataLoader(tokens, model.rowLength, promptDropout)
-  const { context } = textOf(model)
-  return withReplay(createDataLoader(tokens, context + 1, promptDropout), context, setup.replay, replayed)
+  const { replay, inner } = setup
+  const rowLength = replay === undefined ? model.rowLength : textOf(model).context + 1
+  const read = createDataLoader(openSplit(setup.tokens), rowLength, inner.promptDropout)
+  const data = streamed === undefined ? read : { ...read, batch: streamed }
+  return replay === undefined ? data : withReplay(data, rowLength - 1, replay, replayed)
 }
 
 export class LocalTrainer {
@@ -115,10 +121,15 @@ export class LocalTrainer {
   ) {
     this.#size = model.layout.size
     const placeholders = setup.replay ? [placeholderSample(setup.replay)] : []
-    this.#data = dataOf(model, setup, () => this.#replayed ?? placeholders)
     const { stream } = setup.tokens
-    const shape = { batch: setup.inner.batch, context: model.rowLength - 1 }
-    this.#streamed = stream === undefined ? null : new StreamedBatches(stream, shape, setup.seed)
+    const shape = stream && { batch: setup.inner.batch, context: textOf(model).context }
+    this.#streamed = stream && shape ? new StreamedBatches(stream, shape, setup.seed) : null
+    this.#data = dataOf(
+      model,
+      setup,
+      () => this.#replayed ?? placeholders,
+      stream && (() => this.#streamed!.current),
+    )
     this.#pace = new Pace(setup, performance.now())
     this.#state = new TrainingState(this.#size, large)
   }
@@ -152,10 +163,7 @@ export class LocalTrainer {
     this.#checkSize(theta, 'theta')
     const begin = (engine: Engine) => engine.train(theta, freshInner(this.#size))
     return this.#on('the calibration', begin, async (session) => {
-      // A stream may have no data yet. A step takes as long on zeros.
-      const tokens = this.#streamed
-        ? new Int32Array(this.setup.inner.batch * this.model.rowLength)
-        : this.#batch(0, 0)
+      const tokens = this.#batch(0, 0)
       const operations = this.model.operations * this.setup.inner.batch
       const times: number[] = []
       while (!isCalibrated(times, this.engine.name, operations)) {
@@ -353,8 +361,8 @@ export class LocalTrainer {
       return { loss: null, learningRate: 0, gradient: null }
     }
     const next = positionAt(round, Math.min(step + 1, maxSteps(round)))
-    const tokens =
-      (await this.#streamed?.batchAt(round.shard, positionAt(round, step), next)) ?? batches.take(step)
+    await this.#streamed?.batchAt(round.shard, positionAt(round, step), next)
+    const tokens = batches.take(step)
     if (given.kind === 'gradient') {
       const { gradient, ...metrics } = await session.gradient(tokens)
       requireFinite(metrics, round, step)

@@ -108,6 +108,15 @@ describe('A run on a streamed dataset', () => {
     )
   })
 
+  it('lets a worker join through a holder alone', async () => {
+    const swarm = tinySwarm({ ...endless, data: onHub })
+    const anser = nest.start({ name: 'anser', founder: true, swarm, corpus: null })
+    const holder = nest.start({ name: 'attic', role: 'holder', corpus: null, ...(await ticketOf(anser)) })
+    await holder.next('digest')
+    await anser.stop()
+    await nest.start({ name: 'branta', corpus: null, ...(await ticketOf(holder)) }).next('run-started')
+  })
+
   async function localFolder(damaged: boolean): Promise<string> {
     const folder = nest.folder('texts')
     await mkdir(folder, { recursive: true })
@@ -156,9 +165,9 @@ describe('A run on a streamed dataset', () => {
     await first.next('applied')
     await first.stop()
     await localFolder(false)
-    const second = nest.start({ ...options, resume: true })
-    await second.next('applied')
-    await second.stop()
+    const second = nest.start({ ...options, resume: true, stopAfter: first.of('applied').length + 2 })
+    assert.equal((await second.ended).kind, 'finished')
+    assert.equal(second.of('sample').length, 1)
     await assert.rejects(nest.start({ ...options, resume: true, corpus: nest.corpus }).ended, {
       message: /the run trains on other files, such as 0\.json\.gz/,
     })

@@ -140,12 +140,12 @@ describe('The shards of a streamed dataset', () => {
     assert.deepEqual([position, stream.cursor], [20, bookmarkAt(10).cursor])
   })
 
-  it('are read ahead for ten minutes, but not beyond the end of the run', () => {
+  it('are read ahead for ten minutes, or for half of what is left of the run', () => {
     const { state } = new Ledger([9])
     const round = { worker: anser, shard: 0, position: 100, steps: 10 }
     assert.deepEqual(
       [Number.POSITIVE_INFINITY, 30_000, 0].map((ms) => streamOrder(state, round, ms).readAheadTo),
-      [1_300, 160, 110],
+      [1_300, 130, 110],
     )
   })
 

@@ -4,7 +4,7 @@ import type { PeerId } from '../../../base/ids.js'
 import { bytesOfToken, type TokenArray } from '../../../base/tokens.js'
 import type { Tokenizer } from '../../../data/tokenizer.js'
 import { MemberBlocks } from '../../../protocol/inner/member-blocks.js'
-import { type ReadBlock, TokenFeed } from '../../../protocol/inner/token-feed.js'
+import { keptInMemory, type ReadBlock, TokenFeed } from '../../../protocol/inner/token-feed.js'
 import type { Cursor } from '../../../protocol/inner/token-stream.js'
 import type { DataManifest } from '../../../protocol/swarmfile/genesis.js'
 import { encodeBlock } from '../../../protocol/wire/block.js'
@@ -22,6 +22,9 @@ export const formatOf = ({ stream, tokenBytes }: StreamManifest) => ({
   isWide: tokenBytes !== undefined,
 })
 
+/** A simulation has no folder, and its rounds may go back and forth between all shards. */
+const blocksInMemory = 64
+
 /** A wait is reported after this long, and then at these intervals. */
 const reportMs = { first: 5_000, again: 60_000 }
 
@@ -36,7 +39,7 @@ export class DatasetStream {
     readonly fileList: Uint8Array,
   ) {
     const { blockTokens, isWide } = formatOf(manifest)
-    this.#read = source.read
+    this.#read = keptInMemory(source.read, blocksInMemory)
     this.feed = new TokenFeed({
       read: (shard, cursor) => this.#read(shard, cursor),
       blockTokens,

@@ -7,7 +7,6 @@ import { setTimeout } from 'node:timers/promises'
 import { hash } from '../../../base/ids.js'
 import { bytesOfToken, type TokenArray } from '../../../base/tokens.js'
 import { UserError } from '../../../base/user-error.js'
-import { isLocalCorpus } from '../../../data/corpus-check.js'
 import { hubDataset, silentListener } from '../../../data/corpus-source.js'
 import { isHubReference, withoutRevision } from '../../../data/hub/reference.js'
 import { openRunTokenizer } from '../../../data/open-tokenizer.js'
@@ -85,67 +84,51 @@ export const hasStoredSources = ({ fileList }: StreamPaths, corpus: string): Pro
     () => false,
   )
 
-/** The dataset as read from its files. @param corpus where its local sources are */
-async function streamOfFiles(
-  data: DataConfig,
-  corpus: string,
-  manifest: StreamManifest,
-  { fileList, heldOut }: StreamFiles,
-  warn: (message: string) => void,
-) {
-  const places = sourcesOf(corpus).map((source) => source.corpus)
-  const { rules = currentReaderVersion, stream } = manifest
-  const threads = new ReaderThreads({ data, rules, fileList, places, blockTokens: stream.blockTokens }, warn)
-  return streamedDataset(
-    new DatasetStream(threads, manifest, fileList),
-    manifest,
-    heldOut,
-    await openRunTokenizer(data),
-    corpus,
-  )
-}
+/** Where a peer gets a streamed dataset from: a corpus that is on this machine, the hub if it can, or members. */
+export type StreamAccess = { readonly corpus: string } | 'hub' | 'members'
 
-/**
- * Reads the dataset from the hub or from this machine if it can, and otherwise gets its blocks from members.
- *
- * @param corpus where this machine is said to have it
- * @param isGiven whether the user has named that place
- * @throws UserError if there is another dataset in that place
- */
+/** @throws UserError if the corpus is another dataset */
 export async function knownStream(
   data: DataConfig,
-  corpus: string,
-  isGiven: boolean,
-  files: StreamFiles,
+  access: StreamAccess,
   wanted: CorpusFetch & { manifest: StreamManifest },
+  { fileList, heldOut }: StreamFiles,
 ) {
   const { manifest, mesh, reporter } = wanted
-  const list = parseFileList(files.fileList)
-  const isHere = isGiven || isLocalCorpus(corpus)
-  if (isHere && !(await hasSources(list, corpus)))
-    throw new UserError(
-      'data',
-      `this peer's corpus is ${corpus}, but the run trains on other files, such as ${list.sources.map(({ address, files: [first] }) => address ?? (first.path || 'a single file')).join(' and ')}`,
-      "give --corpus a copy of the founder's dataset with the same names, or leave it out to get the tokens from members",
-    )
+  const list = parseFileList(fileList)
+  const corpus = typeof access === 'object' ? access.corpus : null
+  if (corpus !== null && !(await hasSources(list, corpus))) throw otherDataset(corpus, list)
+  const isOnHub = list.sources.every(({ address }) => address !== undefined)
   const isReadable =
-    (isHere || list.sources.every(({ address }) => address !== undefined)) &&
-    (await reachesHub(list, data, wanted))
-  if (isReadable) return streamOfFiles(data, corpus, manifest, files, (message) => reporter.warn(message))
-  reporter.note(
-    "This machine cannot read the run's dataset: fetching the tokens it needs from members. To use a local copy instead, pass its path with --corpus.",
-  )
-  const stream = new DatasetStream(
-    new MemberBlocks(mesh, formatOf(manifest), setTimeout),
-    manifest,
-    files.fileList,
-  )
+    access !== 'members' && (corpus !== null || isOnHub) && (await reachesHub(list, data, wanted))
+  if (!isReadable && access !== 'members')
+    reporter.note(
+      "This machine cannot read the run's dataset: fetching the tokens it needs from members. To use a local copy instead, pass its path with --corpus.",
+    )
+  const {
+    rules = currentReaderVersion,
+    stream: { blockTokens },
+  } = manifest
+  const places = sourcesOf(corpus ?? '').map((source) => source.corpus)
+  const source = isReadable
+    ? new ReaderThreads({ data, rules, fileList, places, blockTokens }, (message) => reporter.warn(message))
+    : new MemberBlocks(mesh, formatOf(manifest), setTimeout)
+  const stream = new DatasetStream(source, manifest, fileList)
   return streamedDataset(
     stream,
     manifest,
-    files.heldOut,
+    heldOut,
     await openRunTokenizer(data),
-    'tokens from other members',
+    corpus ?? "the run's dataset",
+  )
+}
+
+function otherDataset(corpus: string, { sources }: FileList): UserError {
+  const examples = sources.map(({ address, files: [first] }) => address ?? (first.path || 'a single file'))
+  return new UserError(
+    'data',
+    `this peer's corpus is ${corpus}, but the run trains on other files, such as ${examples.join(' and ')}`,
+    "give --corpus a copy of the founder's dataset with the same names, or leave it out to get the tokens from members",
   )
 }
 

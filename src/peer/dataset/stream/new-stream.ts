@@ -5,7 +5,6 @@ import { sum } from '../../../base/statistics.js'
 import { UserError } from '../../../base/user-error.js'
 import { isLarge, isTooLarge } from '../../../data/corpus.js'
 import type { CorpusListener } from '../../../data/corpus-source.js'
-import { usualColumn } from '../../../data/formats/columns.js'
 import { dataManifest, nameOfTokens } from '../../../data/manifest.js'
 import { currentReaderVersion } from '../../../data/reader-versions.js'
 import { fileListBytes } from '../../../data/stream/file-list.js'
@@ -60,7 +59,7 @@ export async function newStream(
       `a mixture can have at most ${maxSources} sources, each with a weight above 0`,
       'leave some out, or combine them in a folder',
     )
-  const options = { ...data, column: data.column ?? usualColumn, seed, tokenizer }
+  const options = { ...data, seed, tokenizer }
   const survey = await surveyDataset(sources, options).catch((error) => {
     if (error instanceof HasConversations && sources.length === 1) return null
     throw error

@@ -47,7 +47,7 @@ async function openReader({ data, rules, fileList, places, blockTokens }: Reader
       onDamage: ({ file }: Section, { message, remedy }: UserError) =>
         tell({
           topic: `${i} ${file.path}`,
-          warning: `${message}. Training goes on without the parts that cannot be read. To include those that are still to come, ${remedy}; the run need not stop for that.`,
+          warning: `${message}. Training goes on without the parts that cannot be read. To repair it, ${remedy}.`,
         }),
     }
   })

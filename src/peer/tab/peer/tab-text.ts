@@ -4,8 +4,7 @@ import { allocateTokens, bytesOfToken, longestPiece, tokensFrom, tokensIn } from
 import { shardAt } from '../../../protocol/inner/batches.js'
 import { MemberBlocks } from '../../../protocol/inner/member-blocks.js'
 import { oncePerShard } from '../../../protocol/inner/once-per-shard.js'
-import { type ReadBlock, TokenFeed } from '../../../protocol/inner/token-feed.js'
-import type { Block } from '../../../protocol/inner/token-stream.js'
+import { keptInMemory, TokenFeed } from '../../../protocol/inner/token-feed.js'
 import type { Mesh } from '../../../protocol/ports/mesh.js'
 import type { TokenSplit } from '../../../protocol/ports/trainer.js'
 import type { Genesis } from '../../../protocol/swarmfile/genesis.js'
@@ -75,16 +74,8 @@ function streamedText({ mesh, genesis }: Source, blockTokens: number): TabText {
     { blockTokens, isWide },
     (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
   )
-  const kept = new Map<string, Promise<Block>>()
-  const read: ReadBlock = (shard, cursor) => {
-    const key = `${shard} ${cursor.block}`
-    const block = kept.get(key) ?? blocks.read(shard, cursor)
-    kept.set(key, block)
-    for (const old of [...kept.keys()].slice(0, -keptBlocks)) kept.delete(old)
-    return block
-  }
   const feed = new TokenFeed({
-    read,
+    read: keptInMemory(blocks.read, keptBlocks),
     blockTokens,
     maxAheadTokens: (keptBlocks / 2) * blockTokens,
     now: () => performance.now(),

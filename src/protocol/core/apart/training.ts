@@ -45,11 +45,12 @@ export function trainApartIfDue(ctx: StepContext): void {
   if (isFirst) reportProgress(ctx, trained, null)
   changeApart(ctx, { phase: 'training' })
   const from = trained.steps === 0 ? startingPoint(ctx.state, trained) : null
+  const round = nextRound(setup, trained)
   emit(ctx, {
     type: 'train-apart',
-    ...placeInStream(ctx.state),
+    ...placeInStream(ctx.state, round.shard),
     from,
-    round: withPlan(ctx, nextRound(setup, trained), trained),
+    round: withPlan(ctx, round, trained),
     ...planExchange(setup.self.id, apart),
   })
   refreshBranch(ctx)
@@ -104,10 +105,17 @@ function nextRound({ self, run, shardSizes, scheduleSteps }: PeerSetup, trained:
   return { shard: 0, position: steps, steps: Math.max(leastSteps(self.siteDataset, run), most), order }
 }
 
-/** A replica that is restarted without a leader has only its ledger to tell it where it was in a streamed dataset. */
-function placeInStream({ replica, setup: { self } }: PeerState): { place?: StreamPlace } {
-  const shard = replica?.ledger.members.get(self.id)?.shard
-  if (replica === null || shard === undefined) return {}
+/**
+ * A replica that is restarted without a leader has only its ledger to tell it where it was in a streamed dataset.
+ *
+ * @param drawn the shard to take if it had none
+ */
+function placeInStream(
+  { replica, setup: { self, isStreamed } }: PeerState,
+  drawn: number,
+): { place?: StreamPlace } {
+  if (replica === null || !isStreamed) return {}
+  const shard = replica.ledger.members.get(self.id)?.shard ?? drawn
   const own = replica.ledger.shards[shard]
   const { position } = openAssignmentsOf(replica.ledger, self.id).at(0) ?? nextInterval(own, 1)
   return { place: { shard, position, cursor: own.cursor } }

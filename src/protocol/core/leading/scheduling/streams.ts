@@ -42,14 +42,14 @@ export function shardToStream(ledger: LedgerState, worker: PeerId, steps: number
   return best.index
 }
 
-/** @param leftMs how long the run is expected to go on, beyond which nothing is read */
+/** @param leftMs how long the run is expected to go on. Only half of that is read ahead, as speeds change. */
 export function streamOrder(
   ledger: LedgerState,
   { worker, shard, position, steps }: Pick<Assignment, 'worker' | 'shard' | 'position' | 'steps'>,
   leftMs: number,
 ): StreamOrder {
   const { cursor, size } = ledger.shards[shard]
-  const ahead = ((speedOf(memberOf(ledger, worker)) ?? 0) * Math.min(readAheadMs, leftMs)) / 1000
+  const ahead = ((speedOf(memberOf(ledger, worker)) ?? 0) * Math.min(readAheadMs, leftMs / 2)) / 1000
   const share = size / sum(ledger.shards.map((one) => one.size))
   return {
     ...(cursor && { cursor }),
