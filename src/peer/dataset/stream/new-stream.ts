@@ -4,7 +4,8 @@ import { contentName } from '../../../base/node/content-name.js'
 import { sum } from '../../../base/statistics.js'
 import { UserError } from '../../../base/user-error.js'
 import { isLarge, isTooLarge } from '../../../data/corpus.js'
-import type { CorpusListener } from '../../../data/corpus-source.js'
+import type { CorpusListener, CorpusSource } from '../../../data/corpus-source.js'
+import { usualColumn } from '../../../data/formats/columns.js'
 import { dataManifest, nameOfTokens } from '../../../data/manifest.js'
 import { currentReaderVersion } from '../../../data/reader-versions.js'
 import { fileListBytes } from '../../../data/stream/file-list.js'
@@ -45,6 +46,20 @@ export function suitsStreaming({ data, stop }: RunConfig, sources: readonly Foun
   )
 }
 
+/** Spares a dataset of conversations the survey. A file that cannot be read is reported later. */
+async function beginsWithConversation(
+  { train, heldOut, documents }: CorpusSource,
+  { column = usualColumn, template }: RunConfig['data'],
+): Promise<boolean> {
+  try {
+    for await (const { isMarked = false } of documents(heldOut.at(0) ?? train[0], { column, template }))
+      return isMarked
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error
+  }
+  return false
+}
+
 /** @returns null if the dataset consists of conversations, which are not streamed @throws UserError */
 export async function newStream(
   run: RunConfig,
@@ -59,6 +74,7 @@ export async function newStream(
       `a mixture can have at most ${maxSources} sources, each with a weight above 0`,
       'leave some out, or combine them in a folder',
     )
+  if (sources.length === 1 && (await beginsWithConversation(sources[0].files, data))) return null
   const options = { ...data, seed, tokenizer }
   const survey = await surveyDataset(sources, options).catch((error) => {
     if (error instanceof HasConversations && sources.length === 1) return null
