@@ -8,7 +8,6 @@ run:
   # The dataset is streamed. Each worker reads a shard of its own, so there should be one for each.
   data: { tokenizer: gpt2, shards: 32 }
   recipe: auto
-  inner: { batch: 32 }
   compression: { codec: int4 }
   apart: train
   stop: { tokens: 2.7e9 }

@@ -70,6 +70,18 @@ describe('skein plan', () => {
     assert.deepEqual([choices[0].codec, choices[0].lineSeconds], ['fp32', 2 * 4 * parameters])
   })
 
+  it("prints the recipe's plan for a run from scratch, without a dataset", async () => {
+    const devices = ['--set', 'peers=null', '--set', 'devices={count: 8, secondsPerStep: [0.4]}']
+    const args = ['plan', 'pretrain', '--on-paper', ...devices]
+    const { recipe } = JSON.parse((await answer([...args, '--json'], place)).stdout)
+    assert.deepEqual(
+      [recipe.optimizer, recipe.learningRate, recipe.batchTokens, recipe.warmupSteps],
+      ['muon', 0.0041, 131_072, 824],
+    )
+    const { stdout } = await answer([...args, '--set', 'run.inner.batch=4'], place)
+    assert.match(stdout, /batch .* 4 sequences per machine \(you set run\.inner\.batch\)/)
+  })
+
   it('calculates that a leader receives one contribution for 16 machines of a cluster', async () => {
     const { stdout } = await answer(
       [

@@ -19,6 +19,7 @@ import { assignmentsFrom, type FromOption, fromOption, warmStartIn } from '../op
 import { addRowOption } from '../options/row-option.js'
 import { addLayoutOptions, collect } from '../options/run-options.js'
 import { withProgress } from '../output/progress.js'
+import { recipeLines } from '../output/recipe-plan.js'
 
 interface PlanOptions extends FromOption, DataLayout {
   readonly corpus?: string
@@ -61,21 +62,31 @@ export function addPlan(program: Command, context: CommandContext, exit: (code: 
         ...(await assignmentsFrom({ ...options, from }, path, io)),
       ]
       const { plannedRun } = await import('../../lab/experiments/texts.js')
-      const { file, data } = await plannedRun(readSwarmFile(path, set, virtualChecks), corpus)
+      const { file, data, recipe } = await plannedRun(readSwarmFile(path, set, virtualChecks), corpus)
       const columns = io.stdout.columns ?? 100
-      const print = (document: object, lines: readonly string[]) =>
-        io.stdout.write(`${json ? JSON.stringify(document, null, 2) : lines.join('\n')}\n`)
+      const print = (plan: object, lines: readonly string[], assumptions: readonly string[]) => {
+        const text = [
+          ...lines,
+          ...recipeLines(recipe, file.run),
+          '',
+          'assumed:',
+          ...assumptions.map((one) => `- ${one}`),
+        ]
+        io.stdout.write(
+          `${json ? JSON.stringify({ ...plan, recipe, assumptions }, null, 2) : text.join('\n')}\n`,
+        )
+      }
       if (onPaper || file.peers.length > maxMembers) {
         const { planCrowd } = await import('../../lab/experiments/crowd-plan.js')
         const { crowdAssumptions, crowdPlanLines } = await import('../output/crowd-plan.js')
         const plan = planCrowd(file, data)
-        print({ ...plan, assumptions: crowdAssumptions }, crowdPlanLines(file.name, plan, columns))
+        print(plan, crowdPlanLines(file.name, plan, columns), crowdAssumptions)
       } else {
         const { planRun } = await import('../../lab/experiments/planner.js')
         const plan = await withProgress(io, 'comparing rounds, codecs and layouts', (progress) =>
           planRun(file, data, progress),
         )
-        print({ ...plan, assumptions }, planLines(file, plan, columns))
+        print(plan, planLines(file, plan, columns), assumptions)
       }
       exit(0)
     })
@@ -112,9 +123,6 @@ function planLines(
     '',
     ...(best === null ? tooSlowLines(needs, own) : bestLines(best, file, isOfRecipe)),
     ...notices(file.run),
-    '',
-    'assumed:',
-    ...assumptions.map((assumption) => `- ${assumption}`),
   ]
 }
 

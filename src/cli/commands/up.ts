@@ -181,6 +181,9 @@ async function up(context: CommandContext, command: Command, plan: LaunchPlan): 
         peer: {
           ...localPeer({ ...plan, options: own }, name, local, contacts),
           folder,
+          machines: new Set(
+            [...swarm.peers, ...hosted.filter(({ isHolder }) => !isHolder)].map((peer) => peer.name),
+          ).size,
           ...faulty?.optionsFor(name),
         },
         ...(again && !options.resume && { restarted: { typedStop: plan.typedStop } }),

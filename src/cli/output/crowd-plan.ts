@@ -34,9 +34,6 @@ export function crowdPlanLines(name: string, plan: CrowdPlan, columns: number): 
       : [
           `a leader admits ${maxMembers} members; for more, list several clusters and set run.hierarchy in place of run.recipe`,
         ]),
-    '',
-    'assumed:',
-    ...crowdAssumptions.map((assumption) => `- ${assumption}`),
   ]
 }
 

@@ -13,7 +13,8 @@ import { innerSchema } from '../../protocol/swarmfile/inner-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
-import type { FittedText } from '../dataset/fitted-run.js'
+import { architectureOf } from '../../training/model/kinds.js'
+import { type FittedText, type Launch, withPretrainingPlan } from '../dataset/fitted-run.js'
 import { hasStoredSources } from '../dataset/stream/known-stream.js'
 import { ensureLocalModel } from '../pretrained/hub-model.js'
 import { streamPaths } from '../store/run-paths.js'
@@ -57,8 +58,9 @@ export function progressOf(genesis: ReadRun, { shards, steps }: LedgerState): Pr
 
 /** The settings of a new run, and where it begins to read if it continues another. */
 export async function continuationOf(
-  { run, dataset: { manifest } }: FittedText,
+  { run, dataset: { manifest, tokens } }: FittedText,
   listener: CorpusListener,
+  launch: Launch,
 ): Promise<{ readonly run: RunConfig } & Pick<Genesis, 'reading' | 'priorTokens'>> {
   if (run.warmStart === undefined || !canContinue({ run, data: manifest })) return { run }
   const place = await ensureLocalModel(run.warmStart, listener)
@@ -74,8 +76,9 @@ export async function continuationOf(
     (manifest.stream !== undefined || before.context === predictionsOf(run.model))
   if (isSameData && hasSameOrder) {
     const keepsMethod = recipeChooses(run, 'inner.method') && before.method !== 'gradient'
+    const same = keepsMethod ? withValues(run, { 'inner.method': before.method }) : run
     return {
-      run: keepsMethod ? withValues(run, { 'inner.method': before.method }) : run,
+      run: withPretrainingPlan(same, architectureOf(run.model, tokens).layout.size, launch),
       reading: before.reading,
       priorTokens: before.tokens,
     }

@@ -7,6 +7,7 @@ import { shardAt } from '../../protocol/inner/batches.js'
 import { sequencesIn } from '../../protocol/inner/conversations.js'
 import { suitsMuon } from '../../protocol/recipe/adapter-optimizer.js'
 import { fitToDataset, fitToLength, withOverlap } from '../../protocol/recipe/fitting.js'
+import { planPretraining } from '../../protocol/recipe/pretraining.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { predictionsOf } from '../../training/model/config.js'
 import { gainOfPlainModel } from '../checkpoints/warm-start.js'
@@ -15,6 +16,26 @@ import { type Dataset, loadDataset } from './dataset.js'
 
 /** Beyond this many tokens, shards spare tabs and readers of large corpora most of the text. */
 const smallText = 4_000_000
+
+/** What a founder knows about its run besides the settings. */
+export interface Launch {
+  /** Set if `--for` or `--until` replaces the stop rule. */
+  readonly isTimed?: boolean
+  /** The number of machines that are started for the run, if the settings do not await them all. */
+  readonly machines?: number
+}
+
+export const machinesOf = ({ startPeers }: RunConfig, { machines = 1 }: Launch): number =>
+  Math.max(startPeers, machines)
+
+/** Applies the recipe's plan for training from scratch. */
+export const withPretrainingPlan = (run: RunConfig, parameters: number, launch: Launch): RunConfig =>
+  planPretraining(
+    run,
+    { parameters, machines: machinesOf(run, launch) },
+    launch.isTimed ? undefined : run.stop.tokens,
+  )
+
 export interface FittedText {
   readonly dataset: Dataset
   /** The run's settings, fitted to this text. */
@@ -27,20 +48,20 @@ export async function loadCommonText(
   listener?: CorpusListener,
   texts?: string,
   corpus = written.data.corpus,
-  isTimed = false,
+  launch: Launch = {},
 ): Promise<FittedText> {
   const dataset = await loadDataset(written, corpus, listener, { texts, mayStream: true })
   // A time limit may allow any number of epochs, and Muon's advantage is that it needs few.
-  const choosesOptimizer = !isTimed && dataset.tokens.packing !== undefined && suitsMuon(written)
+  const choosesOptimizer = !launch.isTimed && dataset.tokens.packing !== undefined && suitsMuon(written)
   const weightGain = choosesOptimizer ? await gainOfPlainModel(written.warmStart!, listener) : undefined
-  return { dataset, run: fittedRun(written, dataset, isTimed, weightGain) }
+  return { dataset, run: fittedRun(written, dataset, launch, weightGain) }
 }
 
 /** @throws UserError if the settings contradict each other, or the data is too little for them */
 export function fittedRun(
   written: RunConfig,
   dataset: Dataset,
-  isTimed = false,
+  launch: Launch = {},
   weightGain?: number,
 ): RunConfig {
   const { tokens, rowsPerStep, ensureShard, stream } = dataset
@@ -49,18 +70,21 @@ export function fittedRun(
     tokens,
     rowsPerStep,
     isSmall,
-    isTimed,
+    isTimed: launch.isTimed,
+    machines: machinesOf(written, launch),
     weightGain,
     context: predictionsOf(written.model),
   })
   if (isSmall) checkShards(dataset, run.data.shards)
   const { epochPlan, model, tokensPerStep } = runFigures({ run }, dataset)
   const parameters = model.layout.size
-  return fitToLength(
+  const fitted = fitToLength(
     { run: withOverlap(run, parameters), parameters, tokensPerStep },
     epochPlan,
     tokens.packing,
   )
+  const isPretraining = run.warmStart === undefined && tokens.packing === undefined
+  return isPretraining ? withPretrainingPlan(fitted, parameters, launch) : fitted
 }
 
 function checkShards({ tokens: { train, packing }, source }: Dataset, shards: number): void {

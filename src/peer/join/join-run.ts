@@ -109,15 +109,19 @@ export async function foundNewRun(
   const listener = corpusReports(reporter, stop)
   const cluster = clusterFor(options, swarm, { before: null, member: null })
   const texts = textsBeside(options.folder)
+  const launch = {
+    isTimed: initialStopRule(options) !== null,
+    machines: options.machines ?? swarm.peers.length,
+  }
   const load = (written: RunConfig) =>
     isPrivate(written)
       ? loadOwnText(written, corpusReports(reporter.privately, stop), texts)
-      : loadCommonText(written, listener, texts, written.data.corpus, initialStopRule(options) !== null)
+      : loadCommonText(written, listener, texts, written.data.corpus, launch)
   const text = isLoop(swarm.run)
     ? { dataset: unknownData, run: withValues(swarm.run, { 'inner.split': null, 'inner.overlap': null }) }
     : await withRunTemplate(swarm.run, load, listener)
   const { dataset } = text
-  const { run, ...continued } = await continuationOf(text, listener)
+  const { run, ...continued } = await continuationOf(text, listener, launch)
   for (const notice of [exportNotice(run, dataset), repetitionNotice(run, dataset)])
     if (notice !== null) reporter.warn(notice)
   const { heldOut } = dataset.tokens

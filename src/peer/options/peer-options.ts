@@ -52,6 +52,8 @@ export interface PeerOptions extends Omit<TableOptions, Resolved> {
   readonly threads: number
   /** How many peers `up` starts on this machine. */
   readonly localPeers?: number
+  /** How many training peers `up` expects on all machines, including those of `--hosts`. */
+  readonly machines?: number
   /** An emulated line shared with other peers on this machine; by default the peer has its own. */
   readonly sharedLine?: SharedLink | null
   readonly mdns: boolean

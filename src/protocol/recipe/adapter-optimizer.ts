@@ -34,12 +34,14 @@ const datasetLimits = { answerTokens: 48, stepsPerEpoch: 200 }
  *
  * @param batch the batch size in rows
  * @param weightGain that of the base model; undefined if it was not measured
+ * @param machines how many are expected to train
  */
 export function chooseAdapterOptimizer(
   run: RunConfig,
   packing: Packing | undefined,
   batch: number,
   weightGain = 0,
+  machines = run.startPeers,
 ): FittedValues {
   const isBetter =
     weightGain >= gains.fitted &&
@@ -47,7 +49,7 @@ export function chooseAdapterOptimizer(
     packing !== undefined &&
     hasFewShortAnswers(packing, batch) &&
     // On labels, Muon loses a few points of accuracy when many machines share the run.
-    !(packing.labels && run.startPeers > 4)
+    !(packing.labels && machines > 4)
   if (!isBetter && !whitensAdapters(run)) return {}
   return { 'inner.method': 'muon', ...(recipeChooses(run, 'inner.beta1') && { 'inner.beta1': momentum }) }
 }

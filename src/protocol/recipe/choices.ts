@@ -71,7 +71,7 @@ const minPretrainedWidth = 256
 const assumedVocabulary = 4096
 
 /** Whether Muon is expected to beat AdamW. The choice holds for the whole run, as the two keep different states. */
-function prefersMuon({ model, inner, data, warmStart, adapter }: RunConfig): boolean {
+export function prefersMuon({ model, inner, data, warmStart, adapter }: RunConfig): boolean {
   if (
     !supportsMuon(model) ||
     adapter !== undefined ||

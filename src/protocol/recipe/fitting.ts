@@ -33,6 +33,8 @@ interface DatasetFacts {
   readonly isTimed?: boolean
   /** The weight gain of the base model, if the optimizer depends on it. */
   readonly weightGain?: number
+  /** The number of machines that are expected to train. */
+  readonly machines?: number
 }
 
 /**
@@ -42,7 +44,7 @@ interface DatasetFacts {
  */
 export function fitToDataset(
   written: RunConfig,
-  { tokens, rowsPerStep, isSmall, context, isTimed, weightGain }: DatasetFacts,
+  { tokens, rowsPerStep, isSmall, context, isTimed, weightGain, machines }: DatasetFacts,
 ): RunConfig {
   const { packing } = tokens
   // A small dataset gets a single shard. A round never leaves its shard, so in a tiny one it would
@@ -54,7 +56,7 @@ export function fitToDataset(
     'inner.minLearningRate': fitMinLearningRate(written),
     ...(usesOneShard && { 'data.shards': 1 }),
     'inner.batch': batch,
-    ...chooseAdapterOptimizer(written, packing, batch, weightGain),
+    ...chooseAdapterOptimizer(written, packing, batch, weightGain, machines),
     ...chooseSplitAndOverlap(written, packing),
     ...(choosesReplay(written) && { 'inner.replay': packing?.labels ? 0 : replayWeight }),
     ...(packing !== undefined && packing.context !== context && { 'model.context': packing.context }),

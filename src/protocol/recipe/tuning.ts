@@ -304,6 +304,15 @@ function chooseOuterStep(machines: number): { rate: number; momentum: number } {
 const referenceRun = { rate: 0.016, parameters: 110_000, tokens: 512, length: 350 }
 const powers = { parameters: -0.4, tokens: 0.2, length: -1 / 3 }
 const rateFactors = { adamw: 0.35, warm: 0.25 }
+
+/** The reference run's learning rate with this run's optimizer. */
+export const referenceRate = ({ inner }: RunConfig): number =>
+  referenceRun.rate * (inner.method === 'muon' ? 1 : rateFactors.adamw)
+
+/** Models smaller than the reference gain nothing from a still higher rate. */
+export const sizeFactor = (parameters: number, power = powers.parameters): number =>
+  Math.max(1, parameters / referenceRun.parameters) ** power
+
 /**
  * The maximum learning rate for a custom model, which may lack normalization and diverge at rates that suit a Llama.
  */
@@ -344,8 +353,6 @@ export function innerRate(modelFacts: ModelFacts, length: number, machines = 1):
   const { run, parameters, tokensPerStep, isWarm } = modelFacts
   const newData = modelFacts.newData ?? (run.adapter && 'text')
   if (!recipeChooses(run, 'inner.learningRate')) return run.inner.learningRate
-  // Smaller models and shorter runs gain nothing from a still higher rate.
-  const size = Math.max(1, parameters / referenceRun.parameters)
   const byLength = whitensAdapters(run)
     ? whitenedRate.factor / Math.sqrt(Math.max(1, length / whitenedRate.length))
     : Math.max(1, length / referenceRun.length) ** powers.length
@@ -358,18 +365,21 @@ export function innerRate(modelFacts: ModelFacts, length: number, machines = 1):
     )
     const alone =
       run.adapter === undefined
-        ? fineTune.rates[newData] * size ** fineTune.parameters
+        ? fineTune.rates[newData] * sizeFactor(parameters, fineTune.parameters)
         : adapters.rates[newData] *
           (widthOf(run) / adapters.width) ** adapters.power *
           weightGainFactor(modelFacts)
     return toTwoDigits(alone * byLength * together)
   }
+  const batches = Math.max(1 / 8, (machines * tokensPerStep) / referenceRun.tokens)
+  const { maxLearningRate } = run.inner
+  if (maxLearningRate !== undefined)
+    return toTwoDigits(maxLearningRate * Math.min(1, byLength * batches ** powers.tokens))
   const rate = toTwoDigits(
-    referenceRun.rate *
-      size ** powers.parameters *
+    referenceRate(run) *
+      sizeFactor(parameters) *
       byLength *
-      clamp((machines * tokensPerStep) / referenceRun.tokens, 1 / 8, 64) ** powers.tokens *
-      (run.inner.method === 'muon' ? 1 : rateFactors.adamw) *
+      Math.min(batches, 64) ** powers.tokens *
       (isWarm && modelFacts.priorSteps === undefined ? rateFactors.warm : 1),
   )
   return run.model.kind === 'own' ? Math.min(rate, maxCustomModelRate) : rate

@@ -32,7 +32,11 @@ export const innerSchema = z.strictObject({
     .describe(
       '`adamw` is the inner optimizer, whose state stays on the worker. `muon` updates the matrices in the blocks of a `gpt` or `llama` with Muon, and the rest with AdamW at the same learning rate; its steps take longer and learn more. It trains adapters too, and whitens their inputs. With `gradient`, each round sends the clipped gradient of one batch, and the only optimizer is the outer one, `adamw` (data-parallel training).',
     ),
-  batch: count.default(8).describe('Batch size: sequences per local step.'),
+  batch: count
+    .default(8)
+    .describe(
+      'Batch size: sequences per local step. From scratch, the recipe raises it for a large budget of tokens.',
+    ),
   split: z
     .boolean()
     .optional()
@@ -46,6 +50,11 @@ export const innerSchema = z.strictObject({
       "Whether to overlap communication with training: a worker keeps training while its contribution is in transit, and adds the others' progress when it arrives. It needs the recipe's timed rounds, and memory for up to four more copies of the parameters. The recipe turns it on for adapters, and for models of 17M parameters or more.",
     ),
   learningRate: positive.default(3e-3).describe('Peak learning rate of the schedule (Eq. 3).'),
+  maxLearningRate: positive
+    .optional()
+    .describe(
+      'The highest peak that the recipe gives a run from scratch. It takes less for a long run with small batches. The recipe sets this for models of over 1.7M parameters.',
+    ),
   minLearningRate: z
     .number()
     .nonnegative()

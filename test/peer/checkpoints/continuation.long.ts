@@ -81,6 +81,21 @@ describe('Training for longer', () => {
     )
   })
 
+  it('plans the learning rate of a large model as the first run did', async () => {
+    const model = { kind: 'llama', preset: 'nano', width: 256, hidden: 688, layers: 3, context: 32 }
+    const plans = []
+    for (const [name, changes] of [
+      ['anser', {}],
+      ['branta', { warmStart: nest.folder('anser') }],
+    ] as const) {
+      const { peer } = await train(name, 2, { model, ...changes })
+      plans.push(
+        (peer.of('run-started')[0].config as { inner: { maxLearningRate: number } }).inner.maxLearningRate,
+      )
+    }
+    assert.deepEqual(plans, [0.0019, 0.0019])
+  })
+
   it('says what a new run needs to go on, if it would read the dataset in another order', async () => {
     const data = datasets['a streamed text']
     await train('anser', 10, { data, seed: 5 })

@@ -68,13 +68,22 @@ describe('A new run', () => {
     )
   })
 
+  it('plans a large run for the machines that are started, and still recognizes its swarm file', async () => {
+    const swarm = readSwarmFile('pretrain', ['run.data.tokenizer=byte', 'run.data.shards=1'])
+    const dataset = await loadDataset(swarm.run, swarm.run.data.corpus)
+    const [alone, four] = [1, 4].map((machines) => fittedRun(swarm.run, dataset, { machines }))
+    assert.deepEqual([alone.inner.batch, four.inner.batch, four.inner.maxLearningRate], [112, 32, 0.0053])
+    const genesis = foundRun(swarm, dataset.manifest, {}, peerId('wren'), four)
+    assert.deepEqual(unfitted(genesis.run, genesis).inner, swarm.run.inner)
+  })
+
   it('takes smaller batches for a few epochs over a short text, but not if a time limit replaces them', async () => {
     const { run } = readSwarmFile('solo', ['run.stop={epochs: 2}', 'run.data.tokenizer=byte'])
     const text = Array.from({ length: 300 }, (_, i) => `Bird ${i} is at the mill.`).join('\n')
     await withFiles({ 'birds.txt': text }, async (folder) => {
       const dataset = await loadDataset(run, join(folder, 'birds.txt'))
       assert.ok(fittedRun(run, dataset).inner.batch < run.inner.batch)
-      assert.equal(fittedRun(run, dataset, true).inner.batch, run.inner.batch)
+      assert.equal(fittedRun(run, dataset, { isTimed: true }).inner.batch, run.inner.batch)
     })
   })
 

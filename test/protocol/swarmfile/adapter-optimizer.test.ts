@@ -67,6 +67,9 @@ describe('The optimizer of adapters', () => {
       ['muon', 'muon', 'adamw'],
     ))
 
+  it('counts machines that the settings do not await, such as those of --hosts', () =>
+    assert.deepEqual(chooseAdapterOptimizer(runWith(), labels, 1, 4.6, 5), {}))
+
   it('stays AdamW if the frozen weights are small, or were not measured', () => {
     for (const gain of [0.62, undefined])
       assert.deepEqual(chooseAdapterOptimizer(runWith(), facts, 1, gain), {})
