@@ -30,7 +30,7 @@ const EXAMPLE_TOKENS = 16
 
 /**
  * Returns the fraction of answer positions at which the two models' most likely tokens differ, and both models' answers
- * to the question that changed most. Returns null if no conversation fits in the context.
+ * to the question that changed most.
  *
  * @param source the initial model's chat template. Without a template, the conversations are read as plain text.
  */
@@ -40,7 +40,7 @@ export async function driftBetween(
   engine: Pick<Trainer, 'predict' | 'generate'>,
   tokenizer: Tokenizer,
   source?: string,
-): Promise<Pick<RecordOf<'drift'>, 'changed' | 'example'> | null> {
+): Promise<Pick<RecordOf<'drift'>, 'changed' | 'example'>> {
   const template = source === undefined ? null : templateOf(source)
   const prompts = conversations.map(([content]) => [
     ...(template === null
@@ -51,11 +51,10 @@ export async function driftBetween(
     Int32Array.of(...prompts[i].map((id) => -1 - id), ...tokenizer.encode(answer, true)),
   )
   const [oldTokens, newTokens] = [await engine.predict(before, texts), await engine.predict(after, texts)]
-  if (oldTokens.flat().length === 0) return null
   const changes = oldTokens.map(
     (tokens, i) => tokens.filter((token, at) => token !== newTokens[i][at]).length,
   )
-  const shares = changes.map((count, i) => (oldTokens[i].length === 0 ? -1 : count / oldTokens[i].length))
+  const shares = changes.map((count, i) => count / oldTokens[i].length)
   const mostChanged = shares.indexOf(Math.max(...shares))
   const [question, expected] = conversations[mostChanged]
   const endings = template === null ? endsOf(tokenizer).map((id) => [id]) : endTokensOf(template, tokenizer)

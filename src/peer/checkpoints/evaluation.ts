@@ -177,7 +177,6 @@ export class Evaluation {
     // The initial model's answers are missing if version 0 was validated by another peer, or before a restart.
     if (!this.#hasInitialAnswers && this.#sampleQuestions.length > 0) await this.#generateSample(0, start, 0)
     const drift = await driftBetween(start, theta, await this.engine(), tokenizer, this.run.data.template)
-    if (drift === null) throw new Error("the run's sequences are too short for the general conversations")
     this.report({ type: 'drift', version, ...drift })
   }
 

@@ -35,20 +35,25 @@ export async function measure(
   return { ...means, tokens: predicted, ...(answers.count > 0 && { answers }) }
 }
 
-/** The likeliest token at each target of each text, as far as a row can hold that text. */
+/**
+ * The likeliest token at each target of each text, as far as a row can hold that text. A prompt that would leave no room
+ * for a target, such as one with a template's long instructions, is cut to its last half a row.
+ */
 export async function likeliestIn(
   texts: readonly TokenArray[],
   { packed, predictions }: Architecture,
   context: number,
   evaluate: Evaluate,
 ): Promise<number[][]> {
+  const room = Math.min(context, packed?.slots ?? context)
   const tokens = Int32Array.from(
     texts.flatMap((text) => {
       const answer = text.findIndex((token) => token >= 0)
-      return [asStart(text[0]), ...text.subarray(1, answer + predictions)]
+      const first = answer > room ? answer - Math.ceil(room / 2) : 0
+      return [asStart(text[first]), ...text.subarray(first + 1, answer + predictions)]
     }),
   )
-  const sequences = [...sequencesIn(tokens, Math.min(context, packed?.slots ?? context))]
+  const sequences = [...sequencesIn(tokens, room)]
   const found = new Map(sequences.map((one): [typeof one, number[]] => [one, []]))
   for (const row of packIntoRows(
     tokens,

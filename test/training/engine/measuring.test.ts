@@ -38,9 +38,10 @@ describe('Exact match', () => {
         Int32Array.of(...prompt.map((id) => -1 - id), ...[...answers[i], 0].slice(0, 3)),
       )
       const tooLong = new Int32Array(11).fill(-1, 0, 10)
+      const afterItsEnd = await session.nextLogits([0, 0, 0, 0])
       assert.deepEqual(
         await likeliestIn([tooLong, ...texts], model, 8, (tokens) => session.evaluate(tokens)),
-        [[], ...answers],
+        [[afterItsEnd.indexOf(Math.max(...afterItsEnd))], ...answers],
       )
     })
 })
