@@ -4,6 +4,7 @@ import { apartBytes } from '../protocol/outer/memory.js'
 import type { EngineInfo, Trainer } from '../protocol/ports/trainer.js'
 import { isLoop } from '../protocol/swarmfile/external.js'
 import { onCpuWarning } from '../training/engine/names.js'
+import { unlessStopped } from './alarm.js'
 import { preparingEngine, withNotices } from './notices.js'
 import type { ReplicaStatesParts } from './replica-states.js'
 import { durationNotice } from './start-notices.js'
@@ -39,9 +40,12 @@ export async function calibrate(
   const speed = await withNotices(
     reporter,
     preparingEngine(frozen ?? parameters),
-    Promise.resolve(initial).then((theta) => trainer.calibrate(theta)),
+    unlessStopped(
+      Promise.resolve(initial).then((theta) => trainer.calibrate(theta)),
+      stop,
+    ),
   )
-  stop.throwIfAborted()
+  if (speed === undefined || stop.aborted) throw stop.reason
   reporter.report({ type: 'engine', engine, reason, threads, stepsPerSecond: speed, memory })
   const trainsApart = config.apart === 'train' && options.role !== 'holder'
   const shortage = memory && memoryWarning(memory, trainsApart ? apartBytes(parameters) : 0)

@@ -12,6 +12,7 @@ import { isHubReference } from '../../data/hub/reference.js'
 import { openTokenizer } from '../../data/open-tokenizer.js'
 import { currentReaderVersion } from '../../data/reader-versions.js'
 import { needsWide } from '../../data/tokenizer.js'
+import { supportsMuon as isDecoder } from '../../protocol/inner/muon-work.js'
 import { allocateRecords } from '../../protocol/inner/sample-records.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { Adapted, EngineInfo, Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
@@ -225,7 +226,7 @@ async function examineEngine(setup: TrainerSetup, tell: OnFact, watch: WithProgr
     if (isShort) tell({ about: 'skipped', names: ['step'], why: 'there is not enough memory' })
     else {
       const stepsPerSecond = await watch('timing a training step', () =>
-        setup.adapted === undefined ? measuredSpeed(trainer) : estimatedSpeed(setup, trainer.info),
+        isSlow(setup, trainer.info) ? estimatedSpeed(setup, trainer.info) : measuredSpeed(trainer),
       )
       const { model, inner } = setup
       const tokens = isOfLanguage(model) ? inner.batch * predictionsOf(model) : undefined
@@ -238,6 +239,12 @@ async function examineEngine(setup: TrainerSetup, tell: OnFact, watch: WithProgr
 }
 
 const TIMED_LAYERS = 2
+/** A CPU needs about half a minute for a step with this product of parameters and tokens. */
+const maxTimedWork = 3e11
+
+const isSlow = ({ adapted, model, inner }: TrainerSetup, { parameters, isOnGpu }: EngineInfo): boolean =>
+  adapted !== undefined ||
+  (!isOnGpu && isDecoder(model) && parameters * inner.batch * predictionsOf(model) > maxTimedWork)
 
 /** A whole step of a large model would take minutes. So one row is timed on its first layers. */
 async function estimatedSpeed(setup: TrainerSetup, { name, memory }: EngineInfo): Promise<number | Problem> {

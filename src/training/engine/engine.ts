@@ -176,12 +176,15 @@ export interface TrainingSession {
    *
    * @param adamw in place of the engine's options, which must have `split`
    * @param onIdle called once this thread only waits for the step, by engines that compute in another process
+   * @param onPart called before each micro-batch by the default engine for CPUs, where a step can take many minutes.
+   *   If it throws, the step is not taken.
    */
   step(
     tokens: Int32Array,
     learningRate: number,
     adamw?: BatchSettings,
     onIdle?: () => void,
+    onPart?: () => void,
   ): Promise<StepMetrics>
   /**
    * The flat, unclipped gradient of a batch, without taking

@@ -169,7 +169,7 @@ export class LocalTrainer {
       while (!isCalibrated(times, this.engine.name, operations)) {
         this.#refuseWhenClosing()
         const start = performance.now()
-        const metrics = await session.step(tokens, 0)
+        const metrics = await session.step(tokens, 0, undefined, undefined, () => this.#refuseWhenClosing())
         times.push(performance.now() - start)
         if (this.model.file !== undefined) await requireFiniteStart(session, tokens, metrics, this.model)
       }

@@ -11,9 +11,11 @@ import { RoundAborted, type StepProgress, type TrainerSetup } from '../../../src
 import { norm, subtract } from '../../../src/protocol/vectors/vector.js'
 import { openBackend } from '../../../src/training/engine/eager/backends.js'
 import { eagerEngine } from '../../../src/training/engine/eager/eager.js'
+import { freshInner } from '../../../src/training/engine/engine.js'
 import { EngineInUse } from '../../../src/training/engine/engine-in-use.js'
 import { contextStart } from '../../../src/training/engine/generation/continuation.js'
 import { LocalTrainer, type RoundControl } from '../../../src/training/engine/local-trainer.js'
+import { hostEngine } from '../../../src/training/engine/onnx/host-engine.js'
 import { resolveModel } from '../../../src/training/model/config.js'
 import { gpt } from '../../../src/training/model/gpt.js'
 import { copyOf } from './sessions.js'
@@ -47,6 +49,20 @@ describe('A trainer that is closed while it works', () => {
       await assert.rejects(work(trainer), RoundAborted)
       assert.equal(asked, 3)
     })
+
+  it('can end a step between its micro-batches, on the default engine for CPUs', async () => {
+    const setup = tinySetup()
+    const model = gpt(resolveModel(setup.model, setup.tokens.vocabulary))
+    const engine = await hostEngine(model, setup.inner, 1, 1)
+    const session = engine.train(model.initial(1), freshInner(model.layout.size))
+    let parts = 0
+    const closing = () => {
+      if (++parts === 2) throw new RoundAborted('the trainer was closed')
+    }
+    const batch = new Int32Array(4 * model.rowLength)
+    await assert.rejects(session.step(batch, 0.01, undefined, undefined, closing), RoundAborted)
+    assert.equal(parts, 2)
+  })
 })
 
 describe('A round', () => {

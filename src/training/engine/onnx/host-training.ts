@@ -65,8 +65,14 @@ export class HostTraining implements TrainingSession {
     this.state = { theta: handle(THETA), m: handle(M), v: handle(V), updates: inner.updates }
   }
 
-  async step(tokens: Int32Array, learningRate: number, adamw?: BatchSettings): Promise<StepMetrics> {
-    const loss = await this.#differentiate(tokens)
+  async step(
+    tokens: Int32Array,
+    learningRate: number,
+    adamw?: BatchSettings,
+    _onIdle?: () => void,
+    onPart?: () => void,
+  ): Promise<StepMetrics> {
+    const loss = await this.#differentiate(tokens, onPart)
     const norm = this.#norm()
     const metrics = { loss, norm }
     if (isFiniteStep(metrics)) await this.#update(norm, learningRate, { ...this.options, ...adamw })
@@ -74,10 +80,11 @@ export class HostTraining implements TrainingSession {
   }
 
   /** Returns the loss, and stores its gradient in GRADIENT. */
-  async #differentiate(tokens: Int32Array): Promise<number> {
+  async #differentiate(tokens: Int32Array, onPart?: () => void): Promise<number> {
     const { model, microBatch } = this.programs
     let mean = 0
     for (const part of microBatches(tokens, model, microBatch)) {
+      onPart?.()
       const into = part.first === 0 ? GRADIENT : PARTIAL
       const loss = await this.#differentiatePart(part.tokens, part.rows, into)
       mean = runningMean(mean, loss, part.weight)
