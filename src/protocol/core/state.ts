@@ -152,6 +152,7 @@ export interface Replica extends Log {
   /** The latest versions computed here, oldest first. They serve to compare digests and to report validations. */
   readonly computedVersions: readonly {
     readonly version: Version
+    readonly digest: Hash
     readonly stateDigest: Hash
     readonly steps: number
   }[]

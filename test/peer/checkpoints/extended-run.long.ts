@@ -16,13 +16,21 @@ describe('A finished run that is extended', () => {
   const checkpoints = () => runPaths(nest.folder('anser')).checkpoints
   const stored = async () => (await listVersions(checkpoints())).map(({ version }) => version)
 
-  /** Trains up to a version. @param losses of the validations in turn, of which the last is repeated */
-  async function trainTo(versions: number, resume: boolean, losses: readonly number[]) {
+  /**
+   * Trains up to a version.
+   *
+   * @param losses of the validations in turn, of which the last is repeated
+   * @param slowUntil no validation ends before this version exists
+   */
+  async function trainTo(versions: number, resume: boolean, losses: readonly number[], slowUntil = 0) {
     const open: OpenTrainer = async (...asked) => {
       let validations = 0
       return {
         ...(await openFakeTrainer(...asked)),
-        evaluate: async () => ({ loss: losses[validations++] ?? losses.at(-1), tokens: 1 }),
+        evaluate: async () => {
+          if (slowUntil > 0) await peer.next('digest', ({ version }) => version >= slowUntil)
+          return { loss: losses[validations++] ?? losses.at(-1), tokens: 1 }
+        },
       }
     }
     const run = { stop: { versions: 7 }, checkpoints: { keep: 1 }, validation: { everyVersions: 4 } }
@@ -39,6 +47,19 @@ describe('A finished run that is extended', () => {
     await trainTo(25, true, [0.25])
     assert.deepEqual(await stored(), [25, 15, 7])
     assert.deepEqual((await loadTrainedModel(nest.folder('anser'), 7)).theta, theta)
+  })
+
+  it('takes its finished model for the best even if training is ahead of that validation', async () => {
+    await trainTo(7, false, [3, 2, 1])
+    const peer = await trainTo(21, true, [1, 1.5], 9)
+    assert.equal((await markedBest(checkpoints()))?.version, 7)
+    assert.doesNotMatch(
+      peer
+        .of('warning')
+        .map(({ message }) => message)
+        .join('\n'),
+      /Could not/,
+    )
   })
 
   it('still has its finished model as the best if the loss rises', async () => {

@@ -74,7 +74,7 @@ export function createReplica({ ledger, digest, stateDigest, base, log, payloads
     applied: ledger.version,
     digest,
     stateDigest,
-    computedVersions: [{ version: ledger.version, stateDigest, steps: ledger.steps }],
+    computedVersions: [{ version: ledger.version, digest, stateDigest, steps: ledger.steps }],
     queue: [],
     isApplying: false,
     failures: 0,
@@ -149,7 +149,7 @@ export function onOuterApplied(ctx: StepContext, version: Version, digest: Hash,
   if (replica === null || !replica.isApplying || replica.healing !== null || version !== replica.applied + 1)
     return false
   const { entry, ledger } = replica.queue[0]
-  const made = [...replica.computedVersions, { version, stateDigest, steps: ledger.steps }].slice(
+  const made = [...replica.computedVersions, { version, digest, stateDigest, steps: ledger.steps }].slice(
     -digestsKept,
   )
   changeReplica(ctx, {

@@ -147,7 +147,10 @@ function validateEntry(state: PeerState, { version, loss }: Loss): ValidateEntry
   const { lead, replica, setup } = state
   const mean = lead && meanLoss(lead, setup)
   const { examples } = mean ?? setup
-  const digest = replica?.applied === version ? replica.digest : findAnnouncement(state, version)?.digest
+  // A leader that has just been resumed has not announced the version that it began with.
+  const older =
+    findAnnouncement(state, version) ?? replica?.computedVersions.findLast((one) => one.version === version)
+  const digest = replica?.applied === version ? replica.digest : older?.digest
   const isCandidate = examples !== undefined && digest !== undefined
   return {
     kind: 'validate',
