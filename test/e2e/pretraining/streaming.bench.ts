@@ -135,7 +135,8 @@ describe('Streaming', () => {
       { files, growth: 2, address: '' },
       { seed: runSchema.parse({}).seed, shards: 32 },
     ).filter(({ shard }) => shard === 1)
-    truncated.set(Number(first.file.path), 150_000)
+    // A shard reads 16 files in turns, and a slow machine gets through only the first kilobytes of each.
+    truncated.set(Number(first.file.path), 20_000)
     const names = ['anser', 'branta', 'cygnus']
     const peers =
       '[{name: anser, cluster: north}, {name: branta, cluster: north}, {name: cygnus, cluster: south}]'
@@ -225,6 +226,7 @@ describe('Streaming', () => {
       ({ time, peer, message }) => `${time.slice(11, 19)} ${peer}: ${message}`,
     )
     assert.match(warnings.join('\n'), new RegExp(`c4-train\\.0*${first.file.path}-of.*goes on without`))
+    assert.doesNotMatch(warnings.join('\n'), /Could not/)
     for (const line of [...warnings.sort(), ...ends.map((end) => JSON.stringify(end))]) say(line)
     say(
       `${steps.length} steps and ${documents.length} documents, each once; memory of one peer in MB: ${memory.join(', ')}`,
