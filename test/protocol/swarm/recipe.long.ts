@@ -137,8 +137,10 @@ describe('A run with a recipe', () => {
     assert.equal(rateAt(20_000), 0.05)
     assert.ok(rateAt(45_000) < 0.026)
     swarm.ask('alice', { minutes: 2.5 })
-    await swarm.run(55_000)
-    assert.equal(rateAt(55_000), 0.05)
+    await swarm.run(58_000)
+    // The rate rises again over a tenth of the 105 s that are left.
+    assert.ok(rateAt(50_000) > rateAt(45_000) && rateAt(50_000) < 0.04, String(rateAt(50_000)))
+    assert.equal(rateAt(58_000), 0.05)
     swarm.crash('alice')
     await swarm.run()
     assert.ok(rateAt(150_000) < 0.002, String(rateAt(150_000)))
