@@ -233,9 +233,13 @@ async function textOf(
   })
   for (const file of files) {
     let needsNewline = false
-    for await (const { starts, bytes, isMarked, hash } of documents(file, { column, template, found })) {
+    for await (const { starts, bytes, isMarked, quotesEnd, hash } of documents(file, {
+      column,
+      template,
+      found,
+    })) {
       if (starts && builder.bytes >= enough) return collected()
-      if (starts) builder.startDocument(hash)
+      if (starts) builder.startDocument(hash, quotesEnd)
       if (isMarked) builder.isMarked = true
       builder.append(bytes)
       // A conversation that stops at its last ending must stay that way.

@@ -1,8 +1,8 @@
 // The versions of the rules for reading a dataset. A run keeps the version that it began with, and so its tokens.
 
 /** Version 1 takes files byte for byte. */
-export type ReaderVersion = 1 | 2 | 3 | 4 | 5 | 6
-export const currentReaderVersion = 6 as const
+export type ReaderVersion = 1 | 2 | 3 | 4 | 5 | 6 | 7
+export const currentReaderVersion = 7 as const
 
 /** The version that introduced each property. */
 const introducedIn = {
@@ -27,6 +27,8 @@ const introducedIn = {
   shufflesConversations: 5,
   /** Chat templates compute as in Python, and an answer follows exactly the tokens of its prompt. */
   followsPrompts: 6,
+  /** A record that mentions the end token, such as a web page about language models, has it as ordinary text. */
+  quotesEndToken: 7,
 } as const satisfies Record<string, ReaderVersion>
 
 export type Reader = Readonly<Record<keyof typeof introducedIn, boolean>>

@@ -167,11 +167,16 @@ async function* tokensIn(
   /** Text that has not been tokenized yet, because it may end in the middle of a word. */
   let rest: Uint8Array = none
   let continues = false
-  const marked = (tokens: TokenArray) => (isApart ? withStartMark(tokens) : tokens)
-  for await (const { starts, bytes, isMarked } of documents) {
+  let isQuoting = false
+  const encode = (text: Uint8Array) => {
+    const tokens = plainTokens(tokenizer, text, continues, isQuoting)
+    return isApart ? withStartMark(tokens) : tokens
+  }
+  for await (const { starts, bytes, isMarked, quotesEnd = false } of documents) {
     if (starts) {
-      yield* finalTokens(rest, tokenizer, continues, marked)
+      yield* finalTokens(rest, tokenizer, encode)
       continues = false
+      isQuoting = quotesEnd
     }
     if (isMarked) {
       yield* markedTokens(bytes, tokenizer, isApart)
@@ -181,24 +186,23 @@ async function* tokensIn(
     const text = starts ? bytes : Buffer.concat([rest, bytes])
     const end = breakBefore(text, text.length - 1, 0)
     for (const piece of piecesOf(text, 0, end)) {
-      yield marked(plainTokens(tokenizer, piece, continues))
+      yield encode(piece)
       continues = true
     }
     rest = text.subarray(end)
   }
-  yield* finalTokens(rest, tokenizer, continues, marked)
+  yield* finalTokens(rest, tokenizer, encode)
 }
 
 function* finalTokens(
   rest: Uint8Array,
   tokenizer: Tokenizer,
-  continues: boolean,
-  marked: (tokens: TokenArray) => TokenArray,
+  encode: (text: Uint8Array) => TokenArray,
 ): Generator<TokenArray> {
   const { endOfText } = tokenizer
   if (rest.length === 0) return
   const end = endOfText === null ? rest.length : withoutLastNewlines(rest, 0, rest.length)
-  yield marked(plainTokens(tokenizer, rest.subarray(0, end), continues))
+  yield encode(rest.subarray(0, end))
   if (endOfText !== null) yield tokensFrom(needsWide(tokenizer.vocabulary), [endOfText])
 }
 

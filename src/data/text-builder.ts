@@ -25,6 +25,8 @@ export interface CollectedText {
   readonly documentStarts: readonly number[]
   /** For each document that is a conversation, the hash of its messages. */
   readonly conversationHashes?: readonly (number | undefined)[]
+  /** The starts of the documents in which the name of the end token is ordinary text. */
+  readonly quotingStarts?: ReadonlySet<number>
   /** Whether some of it is read but not learned, as marks in the text indicate (chat/loss-mask.ts). */
   readonly isMarked?: boolean
   /** Whether its documents are kept apart in training, so that the first token of each is marked. */
@@ -41,6 +43,7 @@ export class TextBuilder {
   private spilled: TextInFile | null = null
   private readonly starts: number[] = []
   private readonly hashes: number[] = []
+  private readonly quotingStarts = new Set<number>()
   isMarked = false
 
   get bytes(): number {
@@ -48,7 +51,8 @@ export class TextBuilder {
   }
 
   /** Starts a new document with the next bytes; repeated calls start only one. */
-  startDocument(conversationHash?: number): void {
+  startDocument(conversationHash?: number, quotesEnd = false): void {
+    if (quotesEnd) this.quotingStarts.add(this.length)
     if (this.starts.at(-1) !== this.length) this.starts.push(this.length)
     if (conversationHash !== undefined) this.hashes[this.starts.length - 1] = conversationHash
   }
@@ -77,7 +81,8 @@ export class TextBuilder {
   finish(): CollectedText {
     if (this.starts.at(-1) === this.length) this.starts.pop()
     const text = this.spilled ?? this.buffer.subarray(0, this.length)
-    return { text, documentStarts: this.starts, conversationHashes: this.hashes, isMarked: this.isMarked }
+    const { starts, hashes, quotingStarts, isMarked } = this
+    return { text, documentStarts: starts, conversationHashes: hashes, quotingStarts, isMarked }
   }
 }
 

@@ -41,13 +41,14 @@ export async function* tokensOf(
 ): AsyncGenerator<TokenArray, void, undefined> {
   let sincePause = 0
   let done = 0
-  const { text, isMarked = false, isApart = false } = corpus
+  const { text, documentStarts, quotingStarts, isMarked = false, isApart = false } = corpus
   for (const { begin, end, ends, isCut } of parts.flatMap((part) => documentsOf(corpus, part, tokenizer))) {
     let continues = isCut
     const isPlain = isApart && !isMarkedAt(text, begin)
+    const quotesEnd = quotingStarts?.has(documentStarts[countUpTo(documentStarts, begin) - 1])
     let starts = isApart
     for (const { piece, ...part } of learnedPieces(text, begin, end, isMarked && !isPlain)) {
-      const tokens = encoded(tokenizer, piece, { ...part, isWide, continues })
+      const tokens = encoded(tokenizer, piece, { ...part, isWide, continues, quotesEnd })
       yield starts ? withStartMark(tokens) : tokens
       // Each piece of a long text counts as a document, so that it can belong to another shard.
       starts = isPlain
@@ -86,6 +87,7 @@ interface Coding {
   readonly isWide: boolean
   readonly isLearned: boolean
   readonly continues: boolean
+  readonly quotesEnd?: boolean
   readonly before?: Uint8Array
 }
 
@@ -93,7 +95,7 @@ interface Coding {
 function encoded(
   tokenizer: Tokenizer,
   piece: Uint8Array,
-  { isWide, isLearned, continues, before }: Coding,
+  { isWide, isLearned, continues, quotesEnd, before }: Coding,
 ): TokenArray {
   const inContext =
     before === undefined || tokenizer.encodesPartsAlone
@@ -105,7 +107,7 @@ function encoded(
     return masked
   }
   // A conversation begins with a part that is not learned, so it never gets BOS here.
-  const tokens = inContext ?? plainTokens(tokenizer, piece, continues)
+  const tokens = inContext ?? plainTokens(tokenizer, piece, continues, quotesEnd)
   return hasWideTokens(tokens) === isWide ? tokens : tokensFrom(isWide, tokens)
 }
 

@@ -9,6 +9,8 @@ export interface DocumentPart {
   readonly bytes: Uint8Array
   /** Set for a complete document with marks around what is not learned (chat/loss-mask.ts). */
   readonly isMarked?: boolean
+  /** Set for a complete document in which the name of the end token is ordinary text. */
+  readonly quotesEnd?: boolean
   /** For a conversation: the `exampleHash` of its messages, which is the same for every chat template. */
   readonly hash?: number
 }

@@ -9,6 +9,7 @@ import { dataError, emptyCorpusError, MissingColumn, noTextIn, skippedFor } from
 import type { DataFile, FileFormat } from '../data-file.js'
 import { textsOfDocument } from '../documents/read.js'
 import { type ReaderVersion, readerOf } from '../reader-versions.js'
+import { mentionsEndToken } from '../special-tokens.js'
 import type { Tokenizer } from '../tokenizer.js'
 import { type ByteStream, openBytes } from './bytes.js'
 import { formatOf } from './detect-format.js'
@@ -154,7 +155,9 @@ async function documentsIn(
   if (typeof row === 'string') {
     const hasText = row.trim() !== ''
     found.row(hasText)
-    return hasText ? [wholeDocument(row.replace(/\r\n?/g, '\n'))] : []
+    if (!hasText) return []
+    const quotesEnd = tokenizer && readerOf(rules).quotesEndToken && mentionsEndToken(tokenizer, row)
+    return [{ ...wholeDocument(row.replace(/\r\n?/g, '\n')), ...(quotesEnd && { quotesEnd }) }]
   }
   if (row instanceof UnusableConversation) {
     found.leaveOut(row)

@@ -11,7 +11,7 @@ import type { Reading } from '../formats/documents.js'
 import { idLayoutOf, idsBetween } from '../formats/token-files.js'
 import { plainTokens } from '../special-tokens.js'
 import { breakBefore, joined, withoutLastNewlines } from '../tokenize.js'
-import { asText, needsWide, type Tokenizer } from '../tokenizer.js'
+import { needsWide, type Tokenizer } from '../tokenizer.js'
 import type { ListedFile } from './file-list.js'
 import {
   documentsOfSection,
@@ -68,7 +68,7 @@ export function passageReader({
     const known = examined.get(key) ?? (await examineFile(file, reading.column))
     if (section.file.access !== 'whole') examined.set(key, known)
     const read = documentsOfSection(section, file, known, (one, part) => documents(one, { ...reading, part }))
-    yield* passagesOfText(read, file.name, tokenizer, known.form.kind !== 'text')
+    yield* passagesOfText(read, file.name, tokenizer)
   }
 }
 
@@ -79,43 +79,34 @@ interface Text {
   readonly bytes: Uint8Array
   readonly continues: boolean
   readonly ends: boolean
+  readonly isQuoting: boolean
 }
 
 /** Divides long documents at places that do not depend on the parts in which they arrive. */
 async function* textsOf(documents: DocumentStream, name: string): AsyncGenerator<Text> {
   let rest: Uint8Array = new Uint8Array()
-  let continues = false
-  for await (const { starts, bytes, isMarked } of documents) {
+  let [continues, isQuoting] = [false, false]
+  for await (const { starts, bytes, isMarked, quotesEnd = false } of documents) {
     if (isMarked) throw new HasConversations(name)
-    if (starts && rest.length > 0) yield { bytes: rest, continues, ends: true }
-    if (starts) continues = false
+    if (starts && rest.length > 0) yield { bytes: rest, continues, isQuoting, ends: true }
+    if (starts) [continues, isQuoting] = [false, quotesEnd]
     rest = starts ? bytes : Buffer.concat([rest, bytes])
     for (; rest.length > 2 * passageBytes; continues = true) {
       const end = breakBefore(rest, passageBytes, 0)
-      yield { bytes: rest.subarray(0, end), continues, ends: false }
+      yield { bytes: rest.subarray(0, end), continues, isQuoting, ends: false }
       rest = rest.subarray(end)
     }
   }
-  if (rest.length > 0) yield { bytes: rest, continues, ends: true }
+  if (rest.length > 0) yield { bytes: rest, continues, isQuoting, ends: true }
 }
 
-/** @param areRecords whether the file's format tells documents apart. Plain text does that by writing out the end token. */
-async function* passagesOfText(
-  documents: DocumentStream,
-  name: string,
-  tokenizer: Tokenizer,
-  areRecords: boolean,
-): Passages {
+async function* passagesOfText(documents: DocumentStream, name: string, tokenizer: Tokenizer): Passages {
   const { endOfText } = tokenizer
   const ending = tokensFrom(needsWide(tokenizer.vocabulary), endOfText === null ? [] : [endOfText])
-  const written = areRecords && endOfText !== null ? tokenizer.decode([endOfText]) : ''
-  const tokensOf = ({ bytes, continues, ends }: Text): TokenArray[] => {
+  const tokensOf = ({ bytes, continues, isQuoting, ends }: Text): TokenArray[] => {
     const length = ends && endOfText !== null ? withoutLastNewlines(bytes, 0, bytes.length) : bytes.length
-    const parts = splitWithin(asText(bytes.subarray(0, length)), written)
-    return [
-      ...parts.map((part, i) => plainTokens(tokenizer, part, continues || i > 0)),
-      ...(ends ? [ending] : []),
-    ]
+    const tokens = plainTokens(tokenizer, bytes.subarray(0, length), continues, isQuoting)
+    return ends ? [tokens, ending] : [tokens]
   }
   const passageOf = (texts: readonly Text[]) => () => joined(texts.flatMap(tokensOf))
   let [texts, length]: [Text[], number] = [[], 0]
@@ -127,16 +118,6 @@ async function* passagesOfText(
     ;[texts, length] = [[], 0]
   }
   if (texts.length > 0) yield passageOf(texts)
-}
-
-/** Splits a text inside each mention of a special token, so that its parts are encoded as ordinary text. */
-function splitWithin(text: string, token: string): readonly string[] {
-  if (token.length < 2 || !text.includes(token)) return [text]
-  const cut = Math.max(1, token.search(/\w/))
-  const parts = text.split(token)
-  return parts.map(
-    (part, i) => (i > 0 ? token.slice(cut) : '') + part + (i < parts.length - 1 ? token.slice(0, cut) : ''),
-  )
 }
 
 const idBytesAtOnce = 2 ** 18

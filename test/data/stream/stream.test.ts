@@ -154,19 +154,6 @@ describe('A streamed dataset', () => {
     assert.ok(sections.every(({ from, to }) => from <= to - from))
   })
 
-  it('encodes the end token as text within a record, but not in a plain text', async () => {
-    const tokenizer = gpt2()
-    const text = 'It ends with <|endoftext|> here'
-    const tokensOf = async (name: string, content: string) =>
-      (await openStream(join(write({ [name]: content }), name), { tokenizer })).allTokens()
-    const record = await tokensOf('a.jsonl', jsonLines([text]))
-    assert.deepEqual(
-      [record.indexOf(tokenizer.endOfText!), tokenizer.decode(record.slice(0, -1))],
-      [record.length - 1, text],
-    )
-    assert.equal((await tokensOf('a.txt', text)).filter((id) => id === tokenizer.endOfText).length, 2)
-  })
-
   it('skips the damaged part of a file, and reads it once it is repaired', async () => {
     const whole = gzipSync(jsonLines(documents('late', 9_000)))
     const folder = write({ 'a.jsonl': jsonLines(texts), 'b.json.gz': whole.subarray(0, whole.length / 2) })

@@ -78,7 +78,7 @@ export async function openStream(corpus: string, settings: Settings = {}) {
     passagesOf: passageReader({
       tokenizer,
       reading,
-      documents: documentReader({}, rules),
+      documents: documentReader({}, rules, tokenizer),
       ids: source.ids,
       open: localFiles(found[i].corpus),
     }),
