@@ -129,10 +129,12 @@ export function trainerSetup(
     Partial<Pick<PeerOptions, 'maxMemory' | 'localPeers' | 'int8' | 'role' | 'swarm'>>,
   base?: string,
 ): TrainerSetup {
+  const { documentMask } = run.data
   return {
     model: run.model,
     ...(run.adapter !== undefined && base !== undefined && { adapted: { adapter: run.adapter, base } }),
     ...(allowsInt8 && options.int8 !== 'off' && { int8: true }),
+    ...(typeof documentMask === 'number' && !dataset.tokens.packing && { documentEnd: documentMask }),
     inner: run.inner,
     seed: run.seed,
     tokens:

@@ -1,6 +1,7 @@
 // Completes the configuration of a new run once its data is known.
 
 import { openTokens } from '../../base/node/token-file.js'
+import { UserError } from '../../base/user-error.js'
 import type { CorpusListener } from '../../data/corpus-source.js'
 import { dataError } from '../../data/data-error.js'
 import { shardAt } from '../../protocol/inner/batches.js'
@@ -8,6 +9,7 @@ import { sequencesIn } from '../../protocol/inner/conversations.js'
 import { suitsMuon } from '../../protocol/recipe/adapter-optimizer.js'
 import { fitToDataset, fitToLength, withOverlap } from '../../protocol/recipe/fitting.js'
 import { planPretraining } from '../../protocol/recipe/pretraining.js'
+import { withValues } from '../../protocol/swarmfile/fitted.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { predictionsOf } from '../../training/model/config.js'
 import { gainOfPlainModel } from '../checkpoints/warm-start.js'
@@ -66,7 +68,7 @@ export function fittedRun(
 ): RunConfig {
   const { tokens, rowsPerStep, ensureShard, stream } = dataset
   const isSmall = tokens.train.length < smallText && (ensureShard ?? stream) === undefined
-  const run = fitToDataset(written, {
+  const run = fitToDataset(withDocumentEnd(written, dataset), {
     tokens,
     rowsPerStep,
     isSmall,
@@ -85,6 +87,23 @@ export function fittedRun(
   )
   const isPretraining = run.warmStart === undefined && tokens.packing === undefined
   return isPretraining ? withPretrainingPlan(fitted, parameters, launch) : fitted
+}
+
+/** Records the token at which the document mask separates documents, since not every peer has the tokenizer. */
+function withDocumentEnd(run: RunConfig, { tokenizer, tokens }: Dataset): RunConfig {
+  const { documentMask = false } = run.data
+  if (documentMask === false) return run
+  const refused = (why: string, remedy: string) =>
+    new UserError('config', `run.data.documentMask cannot be used, because ${why}`, remedy)
+  if (run.model.kind !== 'gpt' && run.model.kind !== 'llama')
+    throw refused('only models of the kinds gpt and llama support it', 'leave it out')
+  const end = documentMask === true ? (tokenizer?.endOfText ?? null) : documentMask
+  if (end === null || end >= tokens.vocabulary)
+    throw refused(
+      end === null ? 'the tokenizer has no end token' : `the tokenizer has no token ${end}`,
+      `set it to the id of the token that ends your documents, which is below ${tokens.vocabulary}`,
+    )
+  return withValues(run, { 'data.documentMask': end })
 }
 
 function checkShards({ tokens: { train, packing }, source }: Dataset, shards: number): void {

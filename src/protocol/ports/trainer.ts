@@ -61,6 +61,8 @@ export interface TrainerSetup {
   /** Whether training and generation may multiply by the base in int8. Evaluation never does. */
   readonly int8?: boolean
   readonly replay?: ReplaySetup
+  /** The token that ends a document, if attention must not cross it in plain text. */
+  readonly documentEnd?: number
   readonly inner: InnerConfig
   readonly seed: number
   readonly tokens: TokenSplit

@@ -157,6 +157,12 @@ export const dataSchema = z.strictObject({
   specialTokens: specialTokensSchema
     .optional()
     .describe("Special tokens. `--from` takes them from the model's files, and exports keep them."),
+  documentMask: z
+    .union([z.boolean(), id])
+    .optional()
+    .describe(
+      "Whether a token of plain text attends only to its own document. By default attention crosses the documents in a sequence. Documents end with the tokenizer's end token, or with the token whose id you give in place of `true`.",
+    ),
   tokens: count
     .optional()
     .describe(

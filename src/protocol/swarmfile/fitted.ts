@@ -3,6 +3,7 @@
 import type { RunConfig } from './run-schema.js'
 
 export const fittedKeys = [
+  'data.documentMask',
   'data.homeSteps',
   'data.shards',
   'data.template',

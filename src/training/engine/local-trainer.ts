@@ -6,6 +6,7 @@ import type { TokenArray } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import { copyInto, copyOf, fill, sliceOf, type Vector } from '../../base/vectors.js'
 import type { DataLoader } from '../../protocol/inner/batches.js'
+import { withDocumentMask } from '../../protocol/inner/document-mask.js'
 import { localStep } from '../../protocol/inner/local-step.js'
 import type { ReplaySample } from '../../protocol/inner/packed-row.js'
 import { createDataLoader } from '../../protocol/inner/reading.js'
@@ -91,10 +92,11 @@ export function dataOf(
   replayed: () => readonly ReplaySample[],
   streamed?: () => Int32Array,
 ): DataLoader {
-  const { replay, inner } = setup
-  const rowLength = replay === undefined ? model.rowLength : textOf(model).context + 1
+  const { replay, documentEnd, inner } = setup
+  const rowLength = (replay ?? documentEnd) === undefined ? model.rowLength : textOf(model).context + 1
   const read = createDataLoader(openSplit(setup.tokens), rowLength, inner.promptDropout)
-  const data = streamed === undefined ? read : { ...read, batch: streamed }
+  const plain = streamed === undefined ? read : { ...read, batch: streamed }
+  const data = documentEnd === undefined ? plain : withDocumentMask(plain, rowLength - 1, documentEnd)
   return replay === undefined ? data : withReplay(data, rowLength - 1, replay, replayed)
 }
 

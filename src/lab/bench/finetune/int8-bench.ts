@@ -12,7 +12,7 @@ import { int8FileOf } from '../../../training/engine/int8/int8-file.js'
 import { exactRange } from '../../../training/engine/int8/processor-check.js'
 import { dataOf } from '../../../training/engine/local-trainer.js'
 import { openTrainer } from '../../../training/engine/threads/thread-trainer.js'
-import { modelOf } from '../../../training/model/models.js'
+import { trainedModel } from '../../../training/model/models.js'
 import { loadTexts } from '../../experiments/texts.js'
 import { type BenchResult, packageVersion, thisMachine } from '../result.js'
 import { type ProfileRow, profileGradient } from './step-profile.js'
@@ -102,7 +102,7 @@ async function profileFirstRow(
   theta: Float32Array,
   replayed: readonly ReplaySample[] = [],
 ): Promise<ProfileRow[]> {
-  const model = modelOf(setup.model, setup.tokens, setup.adapted, setup.replay?.row)
+  const model = trainedModel(setup)
   const int8 = await int8FileOf(model.base!, (await exactRange())!)
   const batch = dataOf(model, setup, () => replayed).batch(setup.inner.batch, 0, setup.shards, 1, setup.seed)
   return profileGradient({ ...model, int8 }, theta, batch.slice(0, model.rowLength))

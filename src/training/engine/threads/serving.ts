@@ -8,7 +8,7 @@ import { vectorIn } from '../../../base/node/file-vector.js'
 import { type Report, serve } from '../../../base/node/thread-calls.js'
 import { isHandle, sliceOf, type Vector } from '../../../base/vectors.js'
 import { loadCustomModel } from '../../model/custom/load.js'
-import { modelOf } from '../../model/models.js'
+import { trainedModel } from '../../model/models.js'
 import { refuseLookahead } from '../checks/lookahead.js'
 import { type Engine, infoOf } from '../engine.js'
 import { EngineInUse } from '../engine-in-use.js'
@@ -56,7 +56,7 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
   const { engine: name, device, devices, folder, threads, inner: options, microBatch } = setup
   const { maxMemory, beside, onlyReads, hasJoined, localPeers, int8, limitsOnlyCpu } = setup
   await loadCustomModel(setup.model)
-  const model = modelOf(setup.model, setup.tokens, setup.adapted, setup.replay?.row)
+  const model = trainedModel(setup)
   const work = {
     model,
     options,
