@@ -50,16 +50,14 @@ describe('A run on a streamed dataset', () => {
     return blocks
   }
 
+  /** Starts a second peer, which has no dataset of its own. */
+  const joinSlowly = async (founder: RunningPeer) =>
+    nest.start({ name: 'branta', corpus: null, ...(await ticketOf(founder)), ...real, slowdown: 20 })
+
   it('starts on 100 GB with a budget of 10B tokens, and gives each worker documents of its own', async () => {
     const swarm = tinySwarm({ ...endless, data: onHub, stop: { tokens: 1e10 } }, ['anser', 'branta'])
     const anser = nest.start({ name: 'anser', founder: true, swarm, corpus: null, ...real, slowdown: 20 })
-    const branta = nest.start({
-      name: 'branta',
-      corpus: null,
-      ...(await ticketOf(anser)),
-      ...real,
-      slowdown: 20,
-    })
+    const branta = await joinSlowly(anser)
     for (const name of ['anser', 'branta'])
       await anser.next('applied', ({ worker, version }) => worker === name && version > 4)
     await Promise.all([anser.stop(), branta.stop()])
@@ -140,13 +138,7 @@ describe('A run on a streamed dataset', () => {
       ...real,
       slowdown: 20,
     })
-    const branta = nest.start({
-      name: 'branta',
-      corpus: null,
-      ...(await ticketOf(anser)),
-      ...real,
-      slowdown: 20,
-    })
+    const branta = await joinSlowly(anser)
     await anser.next('applied', ({ worker, version }) => worker === 'branta' && version > 10)
     await Promise.all([anser.stop(), branta.stop()])
     assert.match(warnings(branta).join('\n'), /fetching the tokens it needs from members/)

@@ -36,8 +36,9 @@ describe('Pairs with a browser tab', () => {
     const records: EventRecord[] = []
     await page.exposeFunction('onRecord', (record: EventRecord) => records.push(record))
     await page.addInitScript(forwardRecords)
-    // A tab that is far slower than the others would get no share of a split batch.
-    const optionsOf = () => ({ engine: 'onnx-cpu', link: true, listen, slowdown: 8 })
+    // A tab with under a twentieth of the others' speed goes on standby, and the test would wait for its rounds for ever.
+    // A busy machine starves the browser much more than the peers, so these get a fixed and slow pace.
+    const optionsOf = () => ({ engine: 'onnx-cpu', link: true, listen, stepMs: 200 })
     await runReal(file, evidence, nest, optionsOf, async (founder) => {
       const { link = '' } = await founder.next('listening')
       await page.goto(server.linksFor(link)[0])
