@@ -13,7 +13,7 @@ import type { Effect, EffectOf, NewEvent, PeerEvent } from '../../protocol/core/
 import type { Report } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import type { Snapshot } from '../../protocol/outer/snapshot.js'
-import { hasSlowHost } from '../../protocol/recipe/round-costs.js'
+import { hasSlowHost } from '../../protocol/outer/round-costs.js'
 import type { Codec } from '../../protocol/vectors/codec.js'
 import { checkFeasible } from './invariants/feasible.js'
 import { type MeshParts, VirtualMesh } from './mesh.js'

@@ -2,7 +2,7 @@
 
 import { programVersion } from '../../base/node/program-version.js'
 import { isLarge } from '../../protocol/outer/memory.js'
-import type { SiteDataset } from '../../protocol/recipe/site-shares.js'
+import type { SiteDataset } from '../../protocol/outer/site-shares.js'
 import { notices } from '../../protocol/swarmfile/combinations.js'
 import { hasHeldOut } from '../../protocol/swarmfile/data-schema.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'

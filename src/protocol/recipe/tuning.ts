@@ -16,9 +16,9 @@ import { isPrivate } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import { recipeChooses, whitensAdapters } from './choices.js'
 import { epochFactorFor, minSequentialSteps, minSplitRounds } from './global-batch.js'
-import type { Horizon } from './horizon.js'
-import { pacingOf } from './pacing.js'
-import type { SiteDataset } from './site-shares.js'
+import type { Horizon } from '../outer/horizon.js'
+import { pacingOf } from '../outer/pacing.js'
+import type { SiteDataset } from '../outer/site-shares.js'
 import { batchesOf, effectiveMachines, stepShares, type WorkerMeasurement } from './worker-weights.js'
 
 /** The hyperparameters that are currently in force, including those that the user has set. */

@@ -2,7 +2,7 @@
 
 import * as z from 'zod'
 import { maxMembers } from '../core/ledger/limits.js'
-import type { SiteDataset } from '../recipe/site-shares.js'
+import type { SiteDataset } from '../outer/site-shares.js'
 import { maxSites } from '../swarmfile/private.js'
 import { exactly, index, name, type Parsed, peerIdSchema, whole } from './fields.js'
 

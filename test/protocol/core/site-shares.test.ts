@@ -1,6 +1,6 @@
 // Tests the epochs and weights of sites whose datasets differ in size.
 import assert from 'node:assert/strict'
-import { quotasOf, siteWeight } from '../../../src/protocol/recipe/site-shares.js'
+import { quotasOf, siteWeight } from '../../../src/protocol/outer/site-shares.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 
 const run = runSchema.parse({ data: { at: 'home' } })

@@ -12,7 +12,7 @@ import {
   unread,
 } from '../../../src/protocol/inner/round-plan.js'
 import { initialState, optimizerFor, outerOptimizer } from '../../../src/protocol/outer/optimizer.js'
-import { horizonOf } from '../../../src/protocol/recipe/horizon.js'
+import { horizonOf } from '../../../src/protocol/outer/horizon.js'
 import { type RunFacts, ratesBetween, tuningFor } from '../../../src/protocol/recipe/tuning.js'
 import { effectiveMachines, stepShares, weightOf } from '../../../src/protocol/recipe/worker-weights.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'

@@ -2,7 +2,7 @@
 
 import { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { toyFigures } from '../../../src/lab/simulator/toy-trainer.js'
-import { contributingMs, outerStepMs } from '../../../src/protocol/recipe/round-costs.js'
+import { contributingMs, outerStepMs } from '../../../src/protocol/outer/round-costs.js'
 import { LinkQueues } from '../../../src/protocol/swarmfile/link-queues.js'
 import { runConfig } from './swarms.js'
 

@@ -1,7 +1,7 @@
 // `run.recipe` in a swarm file: what counts as set by the user, the inner optimizer, and what is refused.
 
 import assert from 'node:assert/strict'
-import { pacingOf } from '../../../src/protocol/recipe/pacing.js'
+import { pacingOf } from '../../../src/protocol/outer/pacing.js'
 import { parseSwarmFile } from '../../../src/protocol/swarmfile/parse.js'
 import { problemsWith, small } from './swarm-files.js'
 

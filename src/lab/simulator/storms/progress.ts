@@ -3,8 +3,8 @@
 // The longest allowed gap follows from the true speeds of the machines. It does not use the leader's estimates or
 // deadlines, which could be wrong.
 
-import { pacingOf, waitsForAll } from '../../../protocol/recipe/pacing.js'
-import { leastSteps } from '../../../protocol/recipe/site-shares.js'
+import { pacingOf, waitsForAll } from '../../../protocol/outer/pacing.js'
+import { leastSteps } from '../../../protocol/outer/site-shares.js'
 import { violated } from '../invariants/invariant-violation.js'
 import type { SimulatedPeer } from '../peer.js'
 import type { SimulatedSwarm } from '../swarm.js'

@@ -9,7 +9,7 @@
 
 import { type AssignmentId, indexOf, type PeerId, type Version } from '../../../base/ids.js'
 import { maxSteps } from '../../inner/round-plan.js'
-import { leastSteps } from '../../recipe/site-shares.js'
+import { leastSteps } from '../../outer/site-shares.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import {
   endApart,

@@ -3,7 +3,7 @@
 
 import type { PeerId } from '../../../base/ids.js'
 import { type EpochPlan, epochCount, epochsForWorkers, stepsOfEpochs } from '../../recipe/epochs.js'
-import { pacingOf, waitsForAll } from '../../recipe/pacing.js'
+import { pacingOf, waitsForAll } from '../../outer/pacing.js'
 import { canonicalJson } from '../../swarmfile/canonical-json.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'

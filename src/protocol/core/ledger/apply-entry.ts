@@ -15,7 +15,7 @@ import {
   unread,
 } from '../../inner/round-plan.js'
 import type { Bookmark } from '../../inner/token-stream.js'
-import type { SiteDataset } from '../../recipe/site-shares.js'
+import type { SiteDataset } from '../../outer/site-shares.js'
 import { hasSameWorkers } from '../../recipe/tuning.js'
 import { bestAfter } from './best.js'
 import { withCluster } from './crowd.js'

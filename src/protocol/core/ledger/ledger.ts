@@ -21,7 +21,7 @@ import {
   truncateIntervals,
 } from '../../inner/round-plan.js'
 import type { Cursor } from '../../inner/token-stream.js'
-import type { SiteWork } from '../../recipe/site-shares.js'
+import type { SiteWork } from '../../outer/site-shares.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import type { Best } from './best.js'
 import type { Assignment, InvitationUsed, Role, SiteLoss, TuneEntry, UpperRound, Verdict } from './entries.js'

@@ -7,7 +7,7 @@ import { indexOf, type PeerId } from '../../../base/ids.js'
 import { memoized } from '../../../base/memoized.js'
 import { sum } from '../../../base/statistics.js'
 import type { EpochPlan } from '../../recipe/epochs.js'
-import { pacingOf } from '../../recipe/pacing.js'
+import { pacingOf } from '../../outer/pacing.js'
 import {
   divideSteps,
   hasQuotaLeft,
@@ -16,7 +16,7 @@ import {
   sharesOfLargest,
   slowestProgress,
   stepsOfSite,
-} from '../../recipe/site-shares.js'
+} from '../../outer/site-shares.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import { maxConsecutiveFailures } from '../deadlines.js'
 import { speedOf } from '../leading/scheduling/round-times.js'

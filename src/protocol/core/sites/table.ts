@@ -2,8 +2,8 @@
 // because plain workers have no ledger to derive it from.
 
 import { sum } from '../../../base/statistics.js'
-import { pacingOf } from '../../recipe/pacing.js'
-import { defaultSiteSteps, minStepsOfSmallDataset } from '../../recipe/site-shares.js'
+import { pacingOf } from '../../outer/pacing.js'
+import { defaultSiteSteps, minStepsOfSmallDataset } from '../../outer/site-shares.js'
 import { isPrivate, maxSites } from '../../swarmfile/private.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import type { LeaderState } from '../leader-state.js'

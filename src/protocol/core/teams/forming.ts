@@ -1,7 +1,7 @@
 // The leader forms teams anew for every round, from the workers of a cluster that are ready at the same time.
 
 import type { PeerId } from '../../../base/ids.js'
-import { pacingOf, waitsForAll } from '../../recipe/pacing.js'
+import { pacingOf, waitsForAll } from '../../outer/pacing.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { heartbeatMs, maxStretch, silenceMs } from '../deadlines.js'

@@ -2,7 +2,7 @@
 
 import type { Version } from '../../../base/ids.js'
 import { recipeChooses, whitensAdapters } from '../../recipe/choices.js'
-import type { SiteDataset } from '../../recipe/site-shares.js'
+import type { SiteDataset } from '../../outer/site-shares.js'
 import { hasHeldOut } from '../../swarmfile/data-schema.js'
 import { isLoop } from '../../swarmfile/external.js'
 import { isPrivate } from '../../swarmfile/private.js'

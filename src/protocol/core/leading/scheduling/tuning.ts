@@ -10,10 +10,10 @@ import type { Rates, RoundPlan } from '../../../inner/round-plan.js'
 import { fastestSpeed } from '../../../outer/dylu.js'
 import { recipeChooses, tunesOuter, whitensAdapters } from '../../../recipe/choices.js'
 import { warmupFor } from '../../../recipe/fitting.js'
-import { type Horizon, horizonOf, roundsLeft } from '../../../recipe/horizon.js'
-import { hasWindows, pacingOf } from '../../../recipe/pacing.js'
-import { contributingMs, hasSlowHost, outerStepMs } from '../../../recipe/round-costs.js'
-import { type SiteDataset, sharesOfLargest, siteWeight } from '../../../recipe/site-shares.js'
+import { type Horizon, horizonOf, roundsLeft } from '../../../outer/horizon.js'
+import { hasWindows, pacingOf } from '../../../outer/pacing.js'
+import { contributingMs, hasSlowHost, outerStepMs } from '../../../outer/round-costs.js'
+import { type SiteDataset, sharesOfLargest, siteWeight } from '../../../outer/site-shares.js'
 import {
   defaultSteps,
   differSignificantly,

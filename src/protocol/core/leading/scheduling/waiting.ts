@@ -5,7 +5,7 @@
 // run whose user has asked to wait for the rounds of all workers.
 
 import type { PeerId } from '../../../../base/ids.js'
-import { pacingOf, waitsForAll } from '../../../recipe/pacing.js'
+import { pacingOf, waitsForAll } from '../../../outer/pacing.js'
 import { deadlineFactor, deadlineMs, firstTransferMs, type RoundExpectation } from '../../deadlines.js'
 import type { LeaderState } from '../../leader-state.js'
 import type { Assignment } from '../../ledger/entries.js'

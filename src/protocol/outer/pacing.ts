@@ -2,7 +2,7 @@
 
 import { isPrivate } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
-import { recipeChooses } from './choices.js'
+import { recipeChooses } from '../recipe/choices.js'
 /**
  * | pacing      | a round ends                          | the next one begins             |
  * |-------------|---------------------------------------|---------------------------------|

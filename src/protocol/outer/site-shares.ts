@@ -8,7 +8,7 @@ import { sum } from '../../base/statistics.js'
 import { leastTokensOf } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
-import { epochCount, planEpochs } from './epochs.js'
+import { epochCount, planEpochs } from '../recipe/epochs.js'
 import { pacingOf } from './pacing.js'
 
 /** The summary of a site's dataset. It is all that the site discloses about its data when it joins. */

@@ -1,7 +1,7 @@
 // Estimates the CPU time that a round takes in addition to its steps. docs/measurements.md describes the machine on
 // which the constants were measured.
 
-import { isLarge } from '../outer/memory.js'
+import { isLarge } from './memory.js'
 
 /** The costs in milliseconds per million parameters. */
 const perMillion = { contributing: 80, outerStep: 45 }

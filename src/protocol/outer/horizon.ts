@@ -2,7 +2,7 @@
 
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
-import { type EpochPlan, stepsOfEpochs } from './epochs.js'
+import { type EpochPlan, stepsOfEpochs } from '../recipe/epochs.js'
 
 /** The progress of a run so far. */
 export interface RunPosition {
