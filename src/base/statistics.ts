@@ -42,3 +42,8 @@ export function confidenceInterval(successes: number, trials: number): [low: num
   const radius = (z * Math.sqrt((successes * (trials - successes)) / trials + z ** 2 / 4)) / (trials + z ** 2)
   return [successes === 0 ? 0 : centre - radius, successes === trials ? 1 : centre + radius]
 }
+
+export const clamp = (value: number, least: number, most: number): number =>
+  Math.min(most, Math.max(least, value))
+
+export const toTwoDigits = (value: number): number => Number(value.toPrecision(2))

@@ -16,10 +16,12 @@ import type { MemoryOverhead, TrainerSetup } from '../protocol/ports/trainer.js'
 import { usesLastVersion } from '../protocol/recipe/choices.js'
 import { type EpochPlan, epochPlanOf } from '../protocol/recipe/epochs.js'
 import { type Splitting, splittingOf } from '../protocol/recipe/global-batch.js'
+import { type ModelFacts, planFor } from '../protocol/recipe/plan.js'
 import { allows } from '../protocol/swarmfile/combinations.js'
 import { isLoop } from '../protocol/swarmfile/external.js'
 import type { Genesis } from '../protocol/swarmfile/genesis.js'
 import { clusterRun, noData, shardsOf, upperRun } from '../protocol/swarmfile/hierarchy.js'
+import { isPrivate } from '../protocol/swarmfile/private.js'
 import type { HierarchyConfig } from '../protocol/swarmfile/run-schema.js'
 import { scheduledSteps, tokensPerStep } from '../protocol/swarmfile/schedule.js'
 import { MAX_ADDRESS_CHARS, MAX_ADDRESSES } from '../protocol/wire/fields.js'
@@ -54,7 +56,8 @@ export function runFigures(
     warmStart,
     nothingToForget,
     weightGain,
-  }: Pick<Genesis, 'run' | 'warmStart' | 'nothingToForget' | 'weightGain'>,
+    plan,
+  }: Pick<Genesis, 'run' | 'warmStart' | 'nothingToForget' | 'weightGain' | 'plan'>,
   { tokens }: Pick<Dataset, 'tokens'>,
   tensors?: Tensors,
 ): RunFigures {
@@ -71,7 +74,7 @@ export function runFigures(
   const sizes = createDataLoader(openSplit(tokens), model.rowLength).shardSizes(run.data.shards)
   const inRow = tokens.packing === undefined ? model.predictions : tokens.train.length / tokens.packing.rows
   const steps = sum(sizes) / run.inner.batch
-  const epochPlan = epochPlanOf(run, steps, tokens.packing)
+  const epochPlan = { steps, auto: plan?.epochs ?? epochPlanOf(run, steps, tokens.packing).auto }
   const scheduleSteps = shardScheduleSteps(scheduledSteps(run, inRow, epochPlan), sizes)
   return {
     model,
@@ -193,42 +196,53 @@ export const withoutTrainingApart = (genesis: Genesis): Genesis => ({
 export const withTicketLimits = (genesis: Genesis, passage: InvitationUsed | null): Genesis =>
   passage?.limits?.role === 'worker' ? withoutTrainingApart(genesis) : genesis
 
+function modelFactsOf(
+  { run, data, warmStart, priorTokens }: Genesis,
+  { model, tokensPerStep, newData, weightGain }: RunFigures,
+): ModelFacts {
+  return {
+    run,
+    parameters: model.layout.size,
+    tokensPerStep,
+    isWarm: warmStart !== undefined,
+    ...(priorTokens && { priorSteps: priorTokens / tokensPerStep }),
+    // The same at every site, whatever its dataset is.
+    newData: newData && (data.packing === undefined ? 'text' : 'answers'),
+    ...(weightGain && { weightGain }),
+  }
+}
+
+/** Adds the recipe's plan to the genesis of a new run. A loop has its own learning rate, and each site its own epochs. */
+export function withPlan(genesis: Genesis, figures: RunFigures): Genesis {
+  const { run } = genesis
+  if (run.recipe === undefined || isLoop(run)) return genesis
+  const epochs = isPrivate(run) ? undefined : figures.epochPlan?.auto
+  return { ...genesis, plan: { ...planFor(modelFactsOf(genesis, figures)), ...(epochs && { epochs }) } }
+}
+
 export function peerSetup(
-  { run, data, clusters, founder, warmStart, continues, priorTokens }: Genesis,
+  genesis: Genesis,
   rules: StopRules,
   figures: RunFigures,
   options: PeerOptions,
   self: Pick<PeerSetup['self'], 'id' | 'cluster' | 'addresses' | 'siteDataset' | 'through'>,
   held: DurableState | null,
 ): PeerSetup {
-  const {
-    shardSizes: sizes,
-    scheduleSteps,
-    tokensPerStep,
-    epochPlan,
-    newData,
-    splitting,
-    weightGain,
-  } = figures
+  const { run, data, clusters, founder, continues, plan } = genesis
+  const { shardSizes, scheduleSteps, epochPlan, splitting } = figures
   return {
     self: { ...self, name: options.name, role: options.role },
-    run,
+    ...modelFactsOf(genesis, figures),
+    ...(plan === undefined ? { keepsRate: true } : { plan }),
     ...rules,
     founder,
     clusters: clusters.map(({ name }) => name),
-    shardSizes: sizes,
+    shardSizes,
     scheduleSteps,
-    tokensPerStep,
     epochPlan,
     ...(splitting && { splitting }),
     // Validation uses float32 and computes the padding, so a batch takes about as long as a step of adapters.
     ...(run.adapter && { validationSteps: Math.min(run.validation.batches, figures.heldOutBatches || 0) }),
-    ...(weightGain && { weightGain }),
-    // The same at every site, whatever its dataset is.
-    newData: newData && (data.packing === undefined ? 'text' : 'answers'),
-    parameters: figures.model.layout.size,
-    isWarm: warmStart !== undefined,
-    ...(priorTokens && { priorSteps: priorTokens / tokensPerStep }),
     ...(data.stream && { isStreamed: true }),
     examples: examplesOf({ run, data }, figures),
     ...(usesLastVersion({ run, data, continues }) && { isLastResult: true }),

@@ -15,7 +15,7 @@ import { sharedSlots } from '../../protocol/inner/packed-row.js'
 import { MAX_REPLAYED, type ReplayScript, type ReplaySetup } from '../../protocol/inner/replay.js'
 import type { TrainerSetup } from '../../protocol/ports/trainer.js'
 import { whitensAdapters } from '../../protocol/recipe/choices.js'
-import { planEpochs } from '../../protocol/recipe/epochs.js'
+import { epochPlanOf } from '../../protocol/recipe/epochs.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { LANES } from '../../training/engine/generation/lanes.js'
 import { predictionsOf } from '../../training/model/config.js'
@@ -72,12 +72,13 @@ export function replaySetup(
 
 /** The schedule of a run that is limited only by time, or not at all, says nothing. It counts with the automatic epochs. */
 export function expectedSteps(
-  { inner, stop }: Pick<RunConfig, 'inner' | 'stop'>,
+  run: RunConfig,
   scheduled: number,
   { rows, answerTokens }: { readonly rows: number; readonly answerTokens?: number },
 ): number {
+  const { inner, stop } = run
   const limit = inner.scheduleSteps ?? stop.steps ?? stop.tokens ?? stop.epochs ?? stop.versions
-  const { steps, auto } = planEpochs(rows / inner.batch, answerTokens, true)
+  const { steps, auto } = epochPlanOf(run, rows / inner.batch, { answerTokens })
   return limit === undefined ? auto * steps : scheduled
 }
 

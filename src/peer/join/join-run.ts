@@ -42,7 +42,7 @@ import type { PeerOptions } from '../options/peer-options.js'
 import { cachedBase } from '../pretrained/base-file.js'
 import { decoderOf } from '../pretrained/pretrained.js'
 import type { Reporter } from '../reporter.js'
-import { defaultCluster } from '../setup.js'
+import { defaultCluster, runFigures, withPlan } from '../setup.js'
 import { exportNotice, repetitionNotice } from '../start-notices.js'
 import { runPaths, textsBeside } from '../store/run-paths.js'
 import {
@@ -139,7 +139,8 @@ export async function foundNewRun(
     foundRun({ ...swarm, clusters }, manifest, start, self, withAggregation(run, swarm.clusters.length)),
     rule,
   )
-  const { genesis, inherited } = await afterPreviousStage(founded, options, membership)
+  const planned = withPlan(founded, runFigures(founded, dataset, external?.tensors))
+  const { genesis, inherited } = await afterPreviousStage(planned, options, membership)
   return {
     ...entered(genesis, options, { dataset, run }, cluster),
     inherited,

@@ -8,9 +8,10 @@ import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Generation, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
 import type { Table } from '../../base/table.js'
 import type { Transfer } from '../outer/compression.js'
+import type { SiteDataset } from '../outer/site-shares.js'
 import type { EpochPlan } from '../recipe/epochs.js'
 import type { Splitting } from '../recipe/global-batch.js'
-import type { SiteDataset } from '../outer/site-shares.js'
+import type { Plan } from '../swarmfile/plan-schema.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
 import type { Revocation } from '../wire/fields.js'
@@ -80,6 +81,10 @@ export interface PeerSetup {
   readonly newData?: 'answers' | 'text'
   /** How much the base model's linear layers amplify a random input. It scales the learning rate of adapters. */
   readonly weightGain?: number
+  /** The founder's plan for the learning rate. */
+  readonly plan?: Plan
+  /** Set in a run of an earlier release, which stores no plan and keeps the learning rate that it has. */
+  readonly keepsRate?: boolean
   /** The length of an epoch and the automatic number of epochs; absent if the size of the dataset is unknown. */
   readonly epochPlan?: EpochPlan
   /** The number of examples in a validation; absent if the run does not track its best version. */

@@ -1,8 +1,8 @@
 // Estimates a run's progress and remaining length, according to the limit that will end it first.
 
+import { type EpochPlan, stepsOfEpochs } from '../recipe/epochs.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
-import { type EpochPlan, stepsOfEpochs } from '../recipe/epochs.js'
 
 /** The progress of a run so far. */
 export interface RunPosition {

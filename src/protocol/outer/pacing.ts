@@ -1,8 +1,8 @@
 // How the rounds of a run are paced: what ends a round, and who waits for whom.
 
+import { recipeChooses } from '../recipe/choices.js'
 import { isPrivate } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
-import { recipeChooses } from '../recipe/choices.js'
 /**
  * | pacing      | a round ends                          | the next one begins             |
  * |-------------|---------------------------------------|---------------------------------|

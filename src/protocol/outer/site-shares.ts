@@ -5,10 +5,10 @@
 // at the same pace. While a site that has fallen behind catches up, the others slow down.
 
 import { sum } from '../../base/statistics.js'
+import { epochCount, epochPlanOf } from '../recipe/epochs.js'
 import { leastTokensOf } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
-import { epochCount, planEpochs } from '../recipe/epochs.js'
 import { pacingOf } from './pacing.js'
 
 /** The summary of a site's dataset. It is all that the site discloses about its data when it joins. */
@@ -99,7 +99,7 @@ export const minStepsOfSmallDataset = (
 export function quotasOf(sites: readonly SiteWork[], run: RunConfig, stop: StopConfig): Quotas {
   const whole = sum(sites.map(({ text }) => text.passSteps))
   // Short answers need more epochs than plain text.
-  const autos = sites.map(({ text }) => planEpochs(whole, text.answerTokens, run.adapter !== undefined).auto)
+  const autos = sites.map(({ text }) => epochPlanOf(run, whole, text).auto)
   const most = Math.max(1, ...autos)
   const largestSteps = Math.max(...sites.map(({ text }, i) => text.passSteps * autos[i]))
   const wanted = pacingOf(run) === 'quotas' ? (run.data.homeSteps ?? 0) : 0

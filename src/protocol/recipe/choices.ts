@@ -1,11 +1,9 @@
 // Determines which settings the recipe (`run.recipe`) chooses. A key that the user has set always takes precedence.
 
-import { sizesOf, stepCost, supportsMuon } from '../inner/muon-work.js'
 import { type Genesis, mayValidateOnTrained } from '../swarmfile/genesis.js'
 import { isPrivate } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
-import { group } from '../swarmfile/unvalidated.js'
-import { type RecipeKey, recipeKeys } from './keys.js'
+import type { RecipeKey } from './keys.js'
 
 /** Whether the recipe chooses the value of a key, which it does unless the user has set that key. */
 export const recipeChooses = ({ recipe, given = [] }: RunConfig, key: RecipeKey): boolean =>
@@ -38,53 +36,6 @@ export const usesLastVersion = ({
   continues,
 }: Pick<Genesis, 'run' | 'data' | 'continues'>): boolean =>
   trainsClassifier(run, data.packing) || mayValidateOnTrained({ data, continues })
-
-/**
- * Adds the recipe's stop rule and inner optimizer to a run, and records in `given` which keys the user has set. That
- * list is needed because an explicit value cannot be told from a default once the defaults are filled in.
- *
- * @param written `run` as it is in the file, with `--set` applied
- */
-export function withRecipe(run: RunConfig, written: unknown): RunConfig {
-  if (run.recipe === undefined) return run
-  const isWritten = (key: string) =>
-    key.split('.').reduce((at, part) => group(at)[part], written) !== undefined
-  const stop = isFineTune(run) && !isWritten('stop') ? ({ epochs: 'auto' } as const) : run.stop
-  const listed = { ...run, stop, given: run.given ?? recipeKeys.filter(isWritten) }
-  return recipeChooses(listed, 'inner.method') && prefersMuon(run)
-    ? { ...listed, inner: { ...run.inner, method: 'muon' } }
-    : listed
-}
-
-/**
- * Muon is chosen if its step costs at most this many AdamW steps. In all trials, AdamW needed over twice as many steps.
- */
-const maxMuonStepCost = 2
-/**
- * A pretrained model of at least this width was probably trained elsewhere with AdamW. Muon is untested on such models.
- */
-const minPretrainedWidth = 256
-/**
- * The vocabulary size to assume before the tokenizer is loaded. A small one is conservative, because a larger output
- * layer reduces Muon's relative cost.
- */
-const assumedVocabulary = 4096
-
-/** Whether Muon is expected to beat AdamW. The choice holds for the whole run, as the two keep different states. */
-export function prefersMuon({ model, inner, data, warmStart, adapter }: RunConfig): boolean {
-  if (
-    !supportsMuon(model) ||
-    adapter !== undefined ||
-    (warmStart !== undefined && sizesOf(model).width >= minPretrainedWidth)
-  )
-    return false
-  return (
-    stepCost(
-      { model, inner: { ...inner, method: 'muon' } },
-      data.tokenizer === 'byte' ? 256 : assumedVocabulary,
-    ) <= maxMuonStepCost
-  )
-}
 
 /**
  * Whether the recipe tunes the outer step, which it can do only for delayed Nesterov with c = 0 and without fragments.

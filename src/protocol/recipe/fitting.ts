@@ -1,16 +1,18 @@
 // The settings that the recipe chooses once, when a new run's dataset is known.
 
+import { clamp, toTwoDigits } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
 import type { TokenSplit } from '../ports/trainer.js'
 import { allows, obstacleTo, remedyFor } from '../swarmfile/combinations.js'
 import { type FittedValues, withValues } from '../swarmfile/fitted.js'
 import type { Packing } from '../swarmfile/genesis.js'
 import { innerSchema, replayWeight } from '../swarmfile/inner-schema.js'
+import { isPrivate } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
-import { chooseAdapterOptimizer } from './adapter-optimizer.js'
 import { isFineTune, recipeChooses, trainsClassifier } from './choices.js'
 import { type EpochPlan, epochCount, stepsOfEpochs } from './epochs.js'
-import { adapterWeightDecay, type ModelFacts, promptDropoutFor } from './tuning.js'
+import { chooseAdapterOptimizer } from './optimizer.js'
+import { innerRate, type ModelFacts } from './plan.js'
 
 /** On plain text, the batch size is reduced until an epoch has at least this many steps. */
 const minStepsPerEpoch = 25
@@ -62,6 +64,23 @@ export function fitToDataset(
     ...(packing !== undefined && packing.context !== context && { 'model.context': packing.context }),
   })
 }
+
+/**
+ * The target for learning rate * weight decay * steps of adapters. Their decay pulls the model back to its base, which replay
+ * mostly does already. A shorter run counts as `steps` long. Every site's decay shrinks the shared adapters, and a site
+ * has to assume how many there are.
+ */
+const adapterDecay = { sum: 1.2, withReplay: 0.36, steps: 100, sites: 3 }
+
+function adapterWeightDecay(model: ModelFacts, length: number): number {
+  const { inner } = model.run
+  const sum =
+    adapterDecay[inner.replay ? 'withReplay' : 'sum'] / (isPrivate(model.run) ? adapterDecay.sites : 1)
+  return toTwoDigits(sum / innerRate(model, length) / Math.max(length, adapterDecay.steps))
+}
+
+/** The more often each prompt is read, the more of it is dropped. */
+const promptDropoutFor = (epochs: number): number => toTwoDigits(clamp(0.03 * (epochs - 1), 0, 0.15))
 
 /** Fits the warm-up, prompt dropout and weight decay to the length of a run whose stop rule counts epochs. */
 export function fitToLength(model: ModelFacts, epochPlan?: EpochPlan, packing?: Packing): RunConfig {

@@ -1,12 +1,13 @@
-// The founder's plan for training from scratch: the batch size, the optimizer, the learning rate and the warm-up. They
+// The founder's plan for training from scratch: the batch size, the optimizer and the warm-up. They
 // follow from the model's size and the budget of tokens, and are stored with the run.
 
 import { sizesOf, supportsMuon } from '../inner/muon-work.js'
 import { withValues } from '../swarmfile/fitted.js'
 import { isPrivate } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
-import { prefersMuon, recipeChooses } from './choices.js'
-import { innerRate, referenceRate, sizeFactor } from './tuning.js'
+import { recipeChooses } from './choices.js'
+import { prefersMuon } from './optimizer.js'
+import { innerRate, isLargeModel } from './plan.js'
 
 export interface PretrainingFacts {
   readonly parameters: number
@@ -20,42 +21,25 @@ export interface PretrainingFacts {
  */
 const globalBatchFor = (tokens: number): number => 0.01 * tokens ** 0.75
 
-/**
- * The learning rate of small models falls quickly with their size. Published optima of large ones hardly do: they stay at
- * this fraction of the reference rate up to this width, and then fall with the square root of the width.
- */
-const largeModels = { factor: 1 / 3, width: 1024 }
 /** The warm-up of a large model takes this share of the run, up to this many steps. */
 const warmup = { share: 0.04, steps: 2000 }
 
 const isPlanned = (run: RunConfig): boolean =>
   run.recipe !== undefined && supportsMuon(run.model) && run.adapter === undefined && !isPrivate(run)
 
-/**
- * Fits a new run to its model and budget. Models of up to 1.7M parameters keep the learning rate of `innerRate`.
- *
- * @param budget in tokens; undefined if something else ends the run
- */
+/** @param budget in tokens; undefined if something else ends the run */
 export function planPretraining(
   written: RunConfig,
   { parameters, machines }: PretrainingFacts,
   budget: number | undefined,
 ): RunConfig {
-  if (!isPlanned(written)) return written
-  const { context, width } = sizesOf(written.model)
-  const run =
-    budget === undefined ? written : withBatchFor(written, globalBatchFor(budget) / machines / context)
-  if (sizeFactor(parameters) >= largeModels.factor) return run
-  const { batch, warmupSteps, maxLearningRate } = run.inner
-  const factor = largeModels.factor * Math.min(1, Math.sqrt(largeModels.width / width))
-  const steps = (budget ?? 0) / (machines * batch * context)
+  if (!isPlanned(written) || budget === undefined) return written
+  const { context } = sizesOf(written.model)
+  const run = withBatchFor(written, globalBatchFor(budget) / machines / context)
+  if (!isLargeModel(run, parameters) || !recipeChooses(run, 'inner.warmupSteps')) return run
+  const steps = Math.round((warmup.share * budget) / (machines * run.inner.batch * context))
   return withValues(run, {
-    ...(recipeChooses(run, 'inner.learningRate') && {
-      'inner.maxLearningRate': maxLearningRate ?? Number((factor * referenceRate(run)).toPrecision(2)),
-    }),
-    ...(recipeChooses(run, 'inner.warmupSteps') && {
-      'inner.warmupSteps': Math.max(warmupSteps, Math.min(warmup.steps, Math.round(warmup.share * steps))),
-    }),
+    'inner.warmupSteps': Math.max(run.inner.warmupSteps, Math.min(warmup.steps, steps)),
   })
 }
 

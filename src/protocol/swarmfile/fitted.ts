@@ -9,7 +9,6 @@ export const fittedKeys = [
   'data.template',
   'inner.batch',
   'inner.beta1',
-  'inner.maxLearningRate',
   'inner.method',
   'inner.minLearningRate',
   'inner.overlap',

@@ -11,6 +11,7 @@ import { canonicalJson } from './canonical-json.js'
 import { chatFactsSchema } from './data-schema.js'
 import { isExternal, isLoop } from './external.js'
 import { fittedKeys } from './fitted.js'
+import { planSchema } from './plan-schema.js'
 import { isPrivate } from './private.js'
 import { runSchema } from './run-schema.js'
 import { clusterSchema } from './schema.js'
@@ -130,6 +131,7 @@ const genesisSchema = z.strictObject({
   written: z
     .partialRecord(z.enum(fittedKeys), z.union([z.number(), z.string(), z.boolean()]).nullable())
     .optional(),
+  plan: planSchema.optional().describe('Absent without the recipe, and in runs of earlier releases.'),
   data: dataManifestSchema,
   clusters: z.array(clusterSchema).min(1),
   /** In hierarchical runs, the name of the peer that founds each cluster's swarm. */

@@ -50,11 +50,6 @@ export const innerSchema = z.strictObject({
       "Whether to overlap communication with training: a worker keeps training while its contribution is in transit, and adds the others' progress when it arrives. It needs the recipe's timed rounds, and memory for up to four more copies of the parameters. The recipe turns it on for adapters, and for models of 17M parameters or more.",
     ),
   learningRate: positive.default(3e-3).describe('Peak learning rate of the schedule (Eq. 3).'),
-  maxLearningRate: positive
-    .optional()
-    .describe(
-      'The highest peak that the recipe gives a run from scratch. It takes less for a long run with small batches. The recipe sets this for models of over 1.7M parameters.',
-    ),
   minLearningRate: z
     .number()
     .nonnegative()

@@ -1,6 +1,6 @@
 // Parses a swarm file: returns a validated configuration, or reports every problem at once.
 import { UserError } from '../../base/user-error.js'
-import { withRecipe } from '../recipe/choices.js'
+import { withRecipe } from '../recipe/optimizer.js'
 import { crossChecks } from './checks/cross-checks.js'
 import { withCountedPeers } from './devices.js'
 import { SwarmDocument } from './document.js'

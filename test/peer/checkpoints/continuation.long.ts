@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict'
 import { sum } from '../../../src/base/statistics.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
+import { loadGenesis } from '../../../src/peer/join/founding.js'
+import { runPaths } from '../../../src/peer/store/run-paths.js'
 import { StreamedBatches } from '../../../src/protocol/inner/token-stream.js'
-import { withRecipe } from '../../../src/protocol/recipe/choices.js'
+import { withRecipe } from '../../../src/protocol/recipe/optimizer.js'
 import { dataOf } from '../../../src/training/engine/local-trainer.js'
 import type { OpenTrainer } from '../../../src/training/engine/threads/thread-trainer.js'
 import { modelOf } from '../../../src/training/model/models.js'
@@ -88,12 +90,11 @@ describe('Training for longer', () => {
       ['anser', {}],
       ['branta', { warmStart: nest.folder('anser') }],
     ] as const) {
-      const { peer } = await train(name, 2, { model, ...changes })
-      plans.push(
-        (peer.of('run-started')[0].config as { inner: { maxLearningRate: number } }).inner.maxLearningRate,
-      )
+      await train(name, 2, { model, ...changes })
+      plans.push((await loadGenesis(runPaths(nest.folder(name)).genesis))?.plan)
     }
-    assert.deepEqual(plans, [0.0019, 0.0019])
+    assert.equal(plans[0]?.maxLearningRate?.toPrecision(2), '0.0019')
+    assert.deepEqual(plans[1], plans[0])
   })
 
   it('says what a new run needs to go on, if it would read the dataset in another order', async () => {

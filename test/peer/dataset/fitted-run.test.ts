@@ -72,7 +72,7 @@ describe('A new run', () => {
     const swarm = readSwarmFile('pretrain', ['run.data.tokenizer=byte', 'run.data.shards=1'])
     const dataset = await loadDataset(swarm.run, swarm.run.data.corpus)
     const [alone, four] = [1, 4].map((machines) => fittedRun(swarm.run, dataset, { machines }))
-    assert.deepEqual([alone.inner.batch, four.inner.batch, four.inner.maxLearningRate], [112, 32, 0.0053])
+    assert.deepEqual([alone.inner.batch, four.inner.batch], [112, 32])
     const genesis = foundRun(swarm, dataset.manifest, {}, peerId('wren'), four)
     assert.deepEqual(unfitted(genesis.run, genesis).inner, swarm.run.inner)
   })

@@ -41,8 +41,8 @@ describe('The conversations for replay', () => {
   })
 
   it('are as many for a run that ends at a time as for one with automatic epochs', () => {
-    const { inner } = genesisOf({ inner: { batch: 1 } }).run
-    const stepsWith = (stop: object) => expectedSteps({ inner, stop }, 30_000, { rows: 29, answerTokens: 9 })
+    const { run } = genesisOf({ inner: { batch: 1 }, adapter: {} })
+    const stepsWith = (stop: object) => expectedSteps({ ...run, stop }, 30_000, { rows: 29, answerTokens: 9 })
     assert.deepEqual([{ until: '2030-01-01T00:00:00Z' }, { steps: 30_000 }].map(stepsWith), [5 * 29, 30_000])
   })
 
@@ -95,7 +95,10 @@ describe('The conversations for replay', () => {
     assert.equal(await loadReplay(path, setup, 10), undefined)
     await saveReplay(path, setup, [written])
     assert.deepEqual(await loadReplay(path, setup, 10), [written])
-    assert.equal(await loadReplay(path, { ...setup, script: { ...setup.script, count: 2 } }, 10), undefined)
+    assert.equal(
+      await loadReplay(path, { ...setup, script: { ...setup.script, count: 2 } }, 10),
+      undefined,
+    )
     appendFileSync(path, '!')
     assert.equal(await loadReplay(path, setup, 10), undefined)
     rmSync(folder, { recursive: true })

@@ -15,7 +15,8 @@ import {
 import { createDataLoader } from '../../../src/protocol/inner/reading.js'
 import { withReplay } from '../../../src/protocol/inner/replay.js'
 import { fitRows, type RowPreferences } from '../../../src/protocol/inner/row-size.js'
-import { epochCount, planEpochs } from '../../../src/protocol/recipe/epochs.js'
+import { epochCount, epochPlanOf } from '../../../src/protocol/recipe/epochs.js'
+import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 
 const masked = (ids: readonly number[]): number[] => ids.map((id) => -1 - id)
 const streamOf = (all: readonly (readonly number[])[]): Int32Array =>
@@ -157,6 +158,8 @@ describe('The rows of a run on conversations', () => {
   })
 
   it('get more epochs for a smaller dataset and shorter answers, unless the epochs are given', () => {
+    const planEpochs = (steps: number, answerTokens?: number, adapter?: object) =>
+      epochPlanOf(runSchema.parse({ adapter }), steps, { answerTokens })
     assert.deepEqual(
       [2, 25, 125, 5000].map((steps) => epochCount({ epochs: 'auto' }, planEpochs(steps, 5))),
       [8, 5, 2, 1],
@@ -165,7 +168,7 @@ describe('The rows of a run on conversations', () => {
       [10, 25, 125, undefined].map((answer) => planEpochs(2, answer).auto),
       [6, 4, 2, 2],
     )
-    assert.deepEqual([planEpochs(12, 18).auto, planEpochs(12, 18, true).auto], [5, 8])
+    assert.deepEqual([planEpochs(12, 18).auto, planEpochs(12, 18, {}).auto], [5, 8])
     assert.equal(epochCount({ epochs: 0.5 }, planEpochs(25)), 0.5)
   })
 })

@@ -3,9 +3,10 @@
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { sum } from '../../../src/base/statistics.js'
-import { withRecipe } from '../../../src/protocol/recipe/choices.js'
 import { batchShares, betasFor } from '../../../src/protocol/recipe/global-batch.js'
-import { defaultSteps, tuningFor } from '../../../src/protocol/recipe/tuning.js'
+import { withRecipe } from '../../../src/protocol/recipe/optimizer.js'
+import { defaultSteps } from '../../../src/protocol/recipe/round-length.js'
+import { tuningFor } from '../../../src/protocol/recipe/tuning.js'
 import { genesisDifference } from '../../../src/protocol/swarmfile/genesis.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 

@@ -1,8 +1,8 @@
 // The plan for training from scratch, against published optima.
 import assert from 'node:assert/strict'
-import { withRecipe } from '../../../src/protocol/recipe/choices.js'
+import { withRecipe } from '../../../src/protocol/recipe/optimizer.js'
+import { innerRate } from '../../../src/protocol/recipe/plan.js'
 import { plannedRecipe, planPretraining } from '../../../src/protocol/recipe/pretraining.js'
-import { innerRate } from '../../../src/protocol/recipe/tuning.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { scheduledSteps } from '../../../src/protocol/swarmfile/schedule.js'
 
@@ -50,7 +50,7 @@ describe('The plan for training from scratch', () => {
     assert.equal(runOf(paper).inner.method, 'adamw')
     assert.deepEqual(planOf(paper), {
       optimizer: 'muon',
-      learningRate: 0.0039,
+      learningRate: 0.004,
       batchTokens: 124_928,
       warmupSteps: 929,
       weightDecay: 0.1,
@@ -79,12 +79,12 @@ describe('The plan for training from scratch', () => {
     assert.deepEqual(planPretraining(runOf(job), { ...job, machines: 1 }, job.tokens), runOf(job))
   })
 
-  it('plans only the learning rate if a time limit ends the run', () => {
-    const run = runOf(paper)
-    const { inner } = planPretraining(run, { ...paper, machines: 1 }, undefined)
-    assert.deepEqual(inner, { ...run.inner, maxLearningRate: 0.0019 })
-  })
+  it('keeps the batch if a time limit ends the run', () =>
+    assert.deepEqual(planPretraining(runOf(paper), { ...paper, machines: 1 }, undefined), runOf(paper)))
 
-  it('keeps the learning rate of a stored run that has no plan', () =>
-    assert.equal(innerRate({ ...paper, run: runOf(paper), tokensPerStep: 2048 }, 354_000, 4), 5.4e-5))
+  it('follows the plan that a run has stored, whatever the table says now', () => {
+    const facts = { ...paper, run: runOf(paper), tokensPerStep: 2048 }
+    const plan = { learningRate: 0.008, shortRun: 100, lengthPower: 0.5, sequentialSteps: 0 }
+    assert.equal(innerRate({ ...facts, plan }, 1_600, 32), 0.004)
+  })
 })

@@ -11,9 +11,11 @@ import {
   truncateRound,
   unread,
 } from '../../../src/protocol/inner/round-plan.js'
-import { initialState, optimizerFor, outerOptimizer } from '../../../src/protocol/outer/optimizer.js'
 import { horizonOf } from '../../../src/protocol/outer/horizon.js'
-import { type RunFacts, ratesBetween, tuningFor } from '../../../src/protocol/recipe/tuning.js'
+import { initialState, optimizerFor, outerOptimizer } from '../../../src/protocol/outer/optimizer.js'
+import { ratesBetween } from '../../../src/protocol/recipe/decay.js'
+import type { RunFacts } from '../../../src/protocol/recipe/run-facts.js'
+import { tuningFor } from '../../../src/protocol/recipe/tuning.js'
 import { effectiveMachines, stepShares, weightOf } from '../../../src/protocol/recipe/worker-weights.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { outerOptions } from './made.js'

@@ -1,7 +1,7 @@
 // How a peer follows the choices of the run's recipe, and tells its user about them.
 
-import { tunesOuter } from '../../recipe/choices.js'
 import { pacingOf } from '../../outer/pacing.js'
+import { tunesOuter } from '../../recipe/choices.js'
 import { isLoop } from '../../swarmfile/external.js'
 import type { EntryOf } from '../ledger/entries.js'
 import { isCutShort } from '../ledger/ledger.js'

@@ -2,8 +2,8 @@
 // every leader applies the same limits. The end waits for a partly applied synchronous round and for pending merges.
 
 import type { PeerId } from '../../../base/ids.js'
-import { type EpochPlan, epochCount, epochsForWorkers, stepsOfEpochs } from '../../recipe/epochs.js'
 import { pacingOf, waitsForAll } from '../../outer/pacing.js'
+import { type EpochPlan, epochCount, epochsForWorkers, stepsOfEpochs } from '../../recipe/epochs.js'
 import { canonicalJson } from '../../swarmfile/canonical-json.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'

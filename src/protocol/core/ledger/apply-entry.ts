@@ -16,7 +16,7 @@ import {
 } from '../../inner/round-plan.js'
 import type { Bookmark } from '../../inner/token-stream.js'
 import type { SiteDataset } from '../../outer/site-shares.js'
-import { hasSameWorkers } from '../../recipe/tuning.js'
+import { hasSameWorkers } from '../leading/scheduling/tuning-changes.js'
 import { bestAfter } from './best.js'
 import { withCluster } from './crowd.js'
 import {

@@ -1,12 +1,11 @@
 // Derives the progress of a federated run's sites from the ledger, and divides each site's steps among its machines.
 //
 // Each site has a quota of steps per epoch, and all sites work through their quotas at the same pace. A site that was
-// absent catches up when it returns. The formulas are in recipe/site-shares.ts.
+// absent catches up when it returns. The formulas are in outer/site-shares.ts.
 
 import { indexOf, type PeerId } from '../../../base/ids.js'
 import { memoized } from '../../../base/memoized.js'
 import { sum } from '../../../base/statistics.js'
-import type { EpochPlan } from '../../recipe/epochs.js'
 import { pacingOf } from '../../outer/pacing.js'
 import {
   divideSteps,
@@ -17,6 +16,7 @@ import {
   slowestProgress,
   stepsOfSite,
 } from '../../outer/site-shares.js'
+import type { EpochPlan } from '../../recipe/epochs.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import { maxConsecutiveFailures } from '../deadlines.js'
 import { speedOf } from '../leading/scheduling/round-times.js'

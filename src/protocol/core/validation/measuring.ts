@@ -1,8 +1,8 @@
 // A member's part in validation: whether it can validate, at which versions it does, and how it reports the loss.
 
 import type { Version } from '../../../base/ids.js'
-import { recipeChooses, whitensAdapters } from '../../recipe/choices.js'
 import type { SiteDataset } from '../../outer/site-shares.js'
+import { recipeChooses, whitensAdapters } from '../../recipe/choices.js'
 import { hasHeldOut } from '../../swarmfile/data-schema.js'
 import { isLoop } from '../../swarmfile/external.js'
 import { isPrivate } from '../../swarmfile/private.js'

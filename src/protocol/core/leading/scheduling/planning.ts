@@ -1,10 +1,10 @@
 // Plans a round: its steps and its data, and in a run with a recipe also its learning rates and its duration.
 
 import type { PeerId } from '../../../../base/ids.js'
-import { recipeChooses } from '../../../recipe/choices.js'
-import { betasFor } from '../../../recipe/global-batch.js'
 import { hasWindows, pacingOf } from '../../../outer/pacing.js'
 import { leastSteps, parallelStepFactor } from '../../../outer/site-shares.js'
+import { recipeChooses } from '../../../recipe/choices.js'
+import { betasFor } from '../../../recipe/global-batch.js'
 import { isLoop } from '../../../swarmfile/external.js'
 import type { RunConfig } from '../../../swarmfile/run-schema.js'
 import type { LeaderState } from '../../leader-state.js'

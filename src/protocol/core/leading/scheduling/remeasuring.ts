@@ -6,8 +6,8 @@
 
 import type { PeerId } from '../../../../base/ids.js'
 import { isLarge } from '../../../outer/memory.js'
-import { minRelativeSpeed } from '../../../recipe/global-batch.js'
 import { pacingOf } from '../../../outer/pacing.js'
+import { minRelativeSpeed } from '../../../recipe/global-batch.js'
 import { isLoop } from '../../../swarmfile/external.js'
 import { unresponsiveMs } from '../../deadlines.js'
 import { benchmarkBatch, startBenchmark } from '../../following/benchmarking.js'

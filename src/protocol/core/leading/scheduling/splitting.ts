@@ -6,7 +6,7 @@
 
 import type { PeerId } from '../../../../base/ids.js'
 import { batchShares, minRelativeSpeed, selectFastestSubset } from '../../../recipe/global-batch.js'
-import { maxTransferShare } from '../../../recipe/tuning.js'
+import { maxTransferShare } from '../../../recipe/round-length.js'
 import type { LeaderState } from '../../leader-state.js'
 import {
   isCutShort,

@@ -8,25 +8,16 @@ import type { PeerId } from '../../../../base/ids.js'
 import { median, sum } from '../../../../base/statistics.js'
 import type { Rates, RoundPlan } from '../../../inner/round-plan.js'
 import { fastestSpeed } from '../../../outer/dylu.js'
-import { recipeChooses, tunesOuter, whitensAdapters } from '../../../recipe/choices.js'
-import { warmupFor } from '../../../recipe/fitting.js'
 import { type Horizon, horizonOf, roundsLeft } from '../../../outer/horizon.js'
 import { hasWindows, pacingOf } from '../../../outer/pacing.js'
 import { contributingMs, hasSlowHost, outerStepMs } from '../../../outer/round-costs.js'
 import { type SiteDataset, sharesOfLargest, siteWeight } from '../../../outer/site-shares.js'
-import {
-  defaultSteps,
-  differSignificantly,
-  explainTuning,
-  hasSameWorkers,
-  maxTransferShare,
-  rateFactorOf,
-  ratesBetween,
-  rewarmed,
-  runLengthInSteps,
-  type Tuning,
-  tuningFor,
-} from '../../../recipe/tuning.js'
+import { recipeChooses, tunesOuter, whitensAdapters } from '../../../recipe/choices.js'
+import { ratesBetween, rewarmed } from '../../../recipe/decay.js'
+import { warmupFor } from '../../../recipe/fitting.js'
+import { rateFactorOf } from '../../../recipe/plan.js'
+import { defaultSteps, maxTransferShare, runLengthInSteps } from '../../../recipe/round-length.js'
+import { type Tuning, tuningFor } from '../../../recipe/tuning.js'
 import {
   batchesOf,
   stepShares,
@@ -53,6 +44,7 @@ import { shareOfTeam, teammatesIn } from '../../teams/grouping.js'
 import { propose } from '../raft/proposals.js'
 import { currentEpochPlan, currentStopRule, timeLimitOf } from '../stop.js'
 import { fastestOf, minOverheadMs, speedOf, timingsOf, typicalTransferMs } from './round-times.js'
+import { differSignificantly, explainTuning, hasSameWorkers } from './tuning-changes.js'
 
 /** Proposes a `tune` entry if the current settings no longer suit the run. The caller has to check `mayPropose`. */
 export function tuneIfDue(ctx: StepContext): void {
@@ -72,6 +64,7 @@ export function tuneIfDue(ctx: StepContext): void {
     upkeep: msToSteps(contributingMs(realParameters) + contributions * outerStepMs(realParameters), speed),
     epochFactor: epochFactorOf(ctx, lead),
     horizon: horizonAt(ctx, lead, defaultSteps),
+    keptRate: setup.keepsRate ? lead.proposed.tuned?.tuning.innerRate : undefined,
   }
   const tuning = tuningFor(facts)
   if (shouldRetune(lead.proposed, tuning, facts.horizon))

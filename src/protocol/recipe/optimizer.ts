@@ -1,12 +1,49 @@
-// Chooses between AdamW and Muon for the adapters of a new run.
+// Chooses between AdamW and Muon for a new run. The choice holds throughout, as the two keep different states.
 
+import { sizesOf, stepCost, supportsMuon } from '../inner/muon-work.js'
 import { allows } from '../swarmfile/combinations.js'
 import type { FittedValues } from '../swarmfile/fitted.js'
 import type { Packing } from '../swarmfile/genesis.js'
 import { isPrivate } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
+import { group } from '../swarmfile/unvalidated.js'
 import { isFineTune, recipeChooses, whitensAdapters } from './choices.js'
-import { gains } from './tuning.js'
+import { recipeKeys } from './keys.js'
+import { reference } from './kinds.js'
+
+/**
+ * Adds the recipe's stop rule and inner optimizer to a run, and records in `given` which keys the user has set. That
+ * list is needed because an explicit value cannot be told from a default once the defaults are filled in.
+ *
+ * @param written `run` as it is in the file, with `--set` applied
+ */
+export function withRecipe(run: RunConfig, written: unknown): RunConfig {
+  if (run.recipe === undefined) return run
+  const isWritten = (key: string) =>
+    key.split('.').reduce((at, part) => group(at)[part], written) !== undefined
+  const stop = isFineTune(run) && !isWritten('stop') ? ({ epochs: 'auto' } as const) : run.stop
+  const listed = { ...run, stop, given: run.given ?? recipeKeys.filter(isWritten) }
+  return recipeChooses(listed, 'inner.method') && prefersMuon(run)
+    ? { ...listed, inner: { ...run.inner, method: 'muon' } }
+    : listed
+}
+
+/** Muon is chosen if its step costs at most this many AdamW steps. In all trials, AdamW needed over twice as many. */
+const maxMuonStepCost = 2
+/** A pretrained model of at least this width was probably trained with AdamW. Muon is untested on such models. */
+const minPretrainedWidth = 256
+/** Assumed before the tokenizer is loaded. A larger output layer would reduce Muon's relative cost. */
+const assumedVocabulary = 4096
+
+/** Whether Muon is expected to beat AdamW on all weights. */
+export const prefersMuon = ({ model, inner, data, warmStart, adapter }: RunConfig): boolean =>
+  supportsMuon(model) &&
+  adapter === undefined &&
+  (warmStart === undefined || sizesOf(model).width < minPretrainedWidth) &&
+  stepCost(
+    { model, inner: { ...inner, method: 'muon' } },
+    data.tokenizer === 'byte' ? 256 : assumedVocabulary,
+  ) <= maxMuonStepCost
 
 /** Muon's momentum for adapters. Their runs have so few steps that the default would delay gradients too much. */
 const momentum = 0.6
@@ -44,7 +81,7 @@ export function chooseAdapterOptimizer(
   machines = run.startPeers,
 ): FittedValues {
   const isBetter =
-    weightGain >= gains.fitted &&
+    weightGain >= reference.gain &&
     suitsMuon(run) &&
     packing !== undefined &&
     hasFewShortAnswers(packing, batch) &&
