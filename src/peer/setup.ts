@@ -168,7 +168,7 @@ export function trainerSetup(
 export async function withReplaySetup(
   setup: TrainerSetup,
   run: Genesis['run'],
-  tokenizer: Dataset['tokenizer'],
+  { tokenizer, manifest }: Pick<Dataset, 'tokenizer' | 'manifest'>,
   name?: string,
 ): Promise<TrainerSetup> {
   if (!run.inner.replay || setup.adapted === undefined || tokenizer === null) return setup
@@ -176,7 +176,7 @@ export async function withReplaySetup(
   const { replaySetup } = await import('./dataset/replay-setup.js')
   const peers = run.inner.split ? Math.max(run.startPeers, setup.hasJoined ? 2 : 1) : 1
   const share = peers > 1 && name !== undefined ? { peers, name } : undefined
-  return { ...setup, replay: replaySetup(run, setup, tokenizer, share) }
+  return { ...setup, replay: replaySetup(run, setup, tokenizer, manifest.chats?.system, share) }
 }
 
 /** The addresses at which others can reach this peer, up to the number that fits into a message. */

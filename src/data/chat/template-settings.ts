@@ -45,13 +45,21 @@ export function withVariables(source: string, variables: DataConfig['templateVar
         `the chat template has no variable ${name}`,
         "check its spelling in the model's card, or leave it out",
       )
-    const start = `{# skein #}{% set ${name} = `
-    const others = template.split('\n').filter((line) => !line.startsWith(start))
     // A request may still turn thinking off. It may not turn it on, because llama.cpp and Ollama do so by default.
-    const assigned =
-      name === 'enable_thinking' && value === true ? `${name} | default(true)` : literalOf(value)
-    return [`${start}${assigned} %}`, ...others].join('\n')
+    return name === 'enable_thinking' && value === true
+      ? withDefault(template, name, value)
+      : assigned(template, name, literalOf(value))
   }, source)
+}
+
+/** Gives a variable the value that it has unless a request sets it. */
+export const withDefault = (source: string, name: string, value: boolean): string =>
+  assigned(source, name, `${name} | default(${value})`)
+
+function assigned(source: string, name: string, expression: string): string {
+  const start = `{# skein #}{% set ${name} = `
+  const others = source.split('\n').filter((line) => !line.startsWith(start))
+  return [`${start}${expression} %}`, ...others].join('\n')
 }
 
 /** Writes a value as a Jinja literal. The library cannot read JSON's escapes for other control characters. */

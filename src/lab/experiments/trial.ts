@@ -14,8 +14,8 @@ import { runFigures, trainerSetup, withReplaySetup } from '../../peer/setup.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import { versionPath } from '../../peer/store/versioned-files.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
-import type { Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
 import type { SiteDataset } from '../../protocol/outer/site-shares.js'
+import type { Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
 import type { RunRecord } from '../../protocol/records.js'
 import { runIdOf } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
@@ -136,7 +136,7 @@ async function prepare(written: SwarmFile, options: TrialOptions): Promise<Trial
     loaded.map(async (text) => {
       const its = runFigures({ run: text.run, ...start }, text.dataset)
       const plain = trainerSetup(text, text.dataset, its, own, start.frozen && cachedBase(start.frozen))
-      const setup = await withReplaySetup(plain, text.run, tokenizer)
+      const setup = await withReplaySetup(plain, text.run, { ...text.dataset, tokenizer })
       return { setup, ...(isPrivate(run) && { text: declared(text, its, new Uint8Array(1)) }) }
     }),
   )

@@ -3,8 +3,9 @@ import { openTokens } from '../../base/node/token-file.js'
 import { hash32, stream } from '../../base/random.js'
 import { sum } from '../../base/statistics.js'
 import { idOf, type TokenArray } from '../../base/tokens.js'
+import type { Message } from '../../data/chat/conversation.js'
 import { endTokensOf } from '../../data/chat/end-tokens.js'
-import { templateOf } from '../../data/chat/template.js'
+import { type ChatTemplate, templateOf } from '../../data/chat/template.js'
 import { endsOf } from '../../data/special-tokens.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
 import { shardAt } from '../../protocol/inner/batches.js'
@@ -34,36 +35,44 @@ export interface ReplayShare {
   readonly name: string
 }
 
-/** For a run with `inner.replay` above 0. Only the first shard has to be there. */
+/**
+ * For a run with `inner.replay` above 0. Only the first shard has to be there.
+ *
+ * @param system the system prompt that all conversations of the dataset share
+ */
 export function replaySetup(
   run: RunConfig,
   { tokens: { train, packing }, scheduleSteps }: Pick<TrainerSetup, 'tokens' | 'scheduleSteps'>,
   tokenizer: Tokenizer,
+  system?: string,
   { peers, name }: ReplayShare = { peers: 1, name: '' },
 ): ReplaySetup {
   const context = predictionsOf(run.model)
   const { length: end } = shardAt(train.length, 0, run.data.shards)
   const data = packing === undefined ? [] : sampleConversations(openTokens(train), context, end)
-  const wording = chatWording(run, tokenizer, data) ?? plainWording(tokenizer, context)
+  const chats = chatWordings(run, tokenizer, data, system)
+  const wordings = chats.length > 0 ? chats : [plainWording(tokenizer, context)]
   const steps = expectedSteps(run, sum(scheduleSteps), packing ?? { rows: train.length / context })
   const wanted = LANES * Math.ceil((pool.perRow * steps * run.inner.batch) / LANES)
   const all = Math.min(pool.most, Math.max(pool.least, wanted))
-  const count = LANES * Math.max(1, Math.floor(all / peers / LANES))
+  const count = LANES * Math.max(1, Math.floor(all / peers / wordings.length / LANES))
   // The sites of a federated run differ in their data, and so write different conversations.
   const seed = hash32(run.seed, stream.replay, train.length, ...new TextEncoder().encode(name))
 
   const { slots, targets } = packing?.row ?? { slots: context, targets: context }
   const own = Math.max(
-    wording.length,
+    ...wordings.map(({ length }) => length),
     Math.min(room.most, Math.round(room.share * (packing?.fill?.slots ?? slots))),
   )
-  const start = Int32Array.from(wording.start)
-  const shared = data.length === 0 ? 0 : Math.min(...data.map((one) => sharedSlots(one, start)))
+  const unshared = wordings.map(({ start }) => {
+    const shared = data.map((one) => sharedSlots(one, Int32Array.from(start)))
+    return start.length - 1 - (data.length === 0 ? 0 : Math.min(...shared))
+  })
   const replay = { targets: own, width: sizesOf(run.model).width }
-  const added = start.length - 1 - shared + own
+  const added = Math.max(...unshared) + own
   return {
     weight: run.inner.replay ?? 0,
-    script: { ...wording, count, seed },
+    scripts: wordings.map((wording, i) => ({ ...wording, count, seed: seed + i })),
     row: { slots: slots + added, targets, replay },
     ...(packing?.fill && { slots: added }),
     ...(whitensAdapters(run) && { inEveryPart: true }),
@@ -84,41 +93,61 @@ export function expectedSteps(
 
 type Wording = Omit<ReplayScript, 'count' | 'seed'>
 
-/** Null if the base has no chat template, or none that leaves room for a conversation. */
-function chatWording(run: RunConfig, tokenizer: Tokenizer, data: readonly TokenArray[]): Wording | null {
-  if (run.data.template === undefined) return null
+/** Stands for the question in a prompt. */
+const QUESTION = 'ProbeQuestion'
+
+/**
+ * A model forgets most under the prompt that it is trained with, so replay uses the dataset's system prompt and thinking
+ * mode. It also uses the prompt with thinking on, or else the one without a system prompt, if that is another.
+ */
+function promptsOf(template: ChatTemplate, system?: string): string[] {
+  const promptAfter = (opening: readonly Message[], variables = {}) =>
+    template.ask([...opening, { role: 'user', content: QUESTION }], undefined, variables)
+  const opening = system === undefined ? [] : [{ role: 'system', content: system }]
+  const [own, thinking] = [promptAfter(opening), promptAfter(opening, { enable_thinking: true })]
+  return [...new Set([own, thinking === own ? promptAfter([]) : thinking])]
+}
+
+/** Empty if the base has no chat template, or none that leaves room for a conversation. */
+function chatWordings(
+  run: RunConfig,
+  tokenizer: Tokenizer,
+  data: readonly TokenArray[],
+  system?: string,
+): Wording[] {
+  if (run.data.template === undefined) return []
   const template = templateOf(run.data.template)
   const frame = frameOf(template)
-  if (frame === null) return null
+  if (frame === null) return []
   const encoded = (text: string) => [...tokenizer.encode(text, true)]
-  // A space before the question belongs to its first token.
-  const before = frame.start
-  const space = before.endsWith(' ') ? ' ' : ''
-  const start = [...tokenizer.encode(space ? before.slice(0, -1) : before)]
-  const toAnswer = encoded(frame.toAnswer)
-  const length = lengths.withAnswer + toAnswer.length
-  if (start.length === 0 || start.length + length > predictionsOf(run.model)) return null
+  const single = (sequences: readonly (readonly number[])[]) =>
+    sequences.filter((one) => one.length === 1).flat()
   const questions = data.flatMap((tokens) =>
     answerSpans(tokens)
       .slice(0, 1)
-      .map(([from]) => askedIn(tokenizer.decode(Array.from(tokens.subarray(0, from), idOf)), frame))
-      .map((question) => encoded(space + question).slice(0, lengths.question)),
+      .map(([from]) => askedIn(tokenizer.decode(Array.from(tokens.subarray(0, from), idOf)), frame)),
   )
-  const single = (sequences: readonly (readonly number[])[]) =>
-    sequences.filter((one) => one.length === 1).flat()
-  const questionMarks = single(['?', '？'].map(encoded))
-  return {
-    start,
-    length,
-    ends: single(endTokensOf(template, tokenizer)),
-    chat: {
-      toAnswer,
-      questionMarks,
-      questionLength: lengths.question,
-      questions,
-      firstWords: firstWordsOf(data),
-    },
-  }
+  const wordings = promptsOf(template, system).map((prompt, index) => {
+    const [before, after] = [prompt.slice(0, prompt.lastIndexOf(QUESTION)), prompt.split(QUESTION).at(-1)!]
+    // A space before the question belongs to its first token.
+    const space = before.endsWith(' ') ? ' ' : ''
+    const toAnswer = encoded(after)
+    return {
+      start: [...tokenizer.encode(space ? before.slice(0, -1) : before)],
+      length: lengths.withAnswer + toAnswer.length,
+      ends: single(endTokensOf(template, tokenizer)),
+      chat: {
+        toAnswer,
+        questionMarks: single(['?', '？'].map(encoded)),
+        questionLength: lengths.question,
+        questions: questions.map((question) => encoded(space + question).slice(0, lengths.question)),
+        firstWords: index === 0 ? firstWordsOf(data) : [],
+      },
+    }
+  })
+  return wordings.filter(
+    ({ start, length }) => start.length > 0 && start.length + length <= predictionsOf(run.model),
+  )
 }
 
 /** Those of at least a tenth of the conversations. */

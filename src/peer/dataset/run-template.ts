@@ -1,4 +1,4 @@
-// Settles the chat template of a new run: its date and variables, and special tokens that the model can write. A base
+// Settles the chat template of a new run: its date and variables, its thinking mode, and special tokens that the model can write. A base
 // model often has a template whose tokens it never saw, and adapters leave their rows frozen.
 
 import { openTokens } from '../../base/node/token-file.js'
@@ -7,7 +7,12 @@ import { UserError } from '../../base/user-error.js'
 import { chatmlFor } from '../../data/chat/chatml.js'
 import { thinkTags } from '../../data/chat/reasoning.js'
 import { templateOf } from '../../data/chat/template.js'
-import { settledTemplate, usesVariable, withVariables } from '../../data/chat/template-settings.js'
+import {
+  settledTemplate,
+  usesVariable,
+  withDefault,
+  withVariables,
+} from '../../data/chat/template-settings.js'
 import type { CorpusListener } from '../../data/corpus-source.js'
 import { addedTokensOf, endsOf, singleToken } from '../../data/special-tokens.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
@@ -19,6 +24,7 @@ import { openStoredModel } from '../checkpoints/stored-model.js'
 import { ensureLocalModel } from '../pretrained/hub-model.js'
 import { isPretrained, readWeights } from '../pretrained/pretrained.js'
 import { StoreError } from '../store/store-error.js'
+import type { Dataset } from './dataset.js'
 import type { FittedText } from './fitted-run.js'
 
 /**
@@ -28,7 +34,8 @@ import type { FittedText } from './fitted-run.js'
 const leastDistinctness = { mark: 0.05, eos: 0.001 }
 
 /**
- * Loads the data of a new run, and again with another template if the model cannot write its special tokens.
+ * Loads the data of a new run, and again with another template if the model should not think, or cannot write its
+ * special tokens.
  *
  * @throws UserError if the template lacks a variable, or if no token can end an answer
  */
@@ -39,24 +46,63 @@ export async function withRunTemplate(
 ): Promise<FittedText> {
   const written = withValues(asked, { 'data.template': settledTemplate(asked.data) ?? null })
   const text = await load(written)
-  const { tokens, tokenizer } = text.dataset
-  const { warmStart, adapter, data } = written
+  const { tokenizer } = text.dataset
+  if (written.warmStart === undefined || tokenizer === null) return text
+  const source = written.data.template ?? chatmlFor(tokenizer)
+  const writable = await withWritableTokens(source, written, text.dataset, listener)
+  const template = withThinkingAsInData(writable, written, text.dataset, listener)
+  return template === source ? text : load(withValues(written, { 'data.template': template }))
+}
+
+/**
+ * Turns thinking off for answers without reasoning. With it on, the model would learn to skip its reasoning even when it is
+ * asked for it. The other sites of a federated run may have reasoning.
+ */
+function withThinkingAsInData(
+  source: string,
+  run: RunConfig,
+  { tokens, manifest }: Dataset,
+  listener: CorpusListener,
+): string {
+  const isOpen = !isPrivate(run) && run.data.templateVariables?.enable_thinking === undefined
+  if (
+    !isOpen ||
+    !tokens.masksPrompts ||
+    manifest.chats?.hasReasoning ||
+    !usesVariable(source, 'enable_thinking')
+  )
+    return source
+  const promptWith = (variables = {}) =>
+    templateOf(source).ask([{ role: 'user', content: 'Who flies?' }], undefined, variables)
+  if (promptWith() === promptWith({ enable_thinking: false })) return source
+  listener.warn(
+    'The dataset has no reasoning, so the model is trained with thinking off, which becomes its default. It still thinks if a request sets enable_thinking.',
+  )
+  return withDefault(source, 'enable_thinking', false)
+}
+
+async function withWritableTokens(
+  source: string,
+  written: RunConfig,
+  dataset: Dataset,
+  listener: CorpusListener,
+): Promise<string> {
+  const { tokens, tokenizer } = dataset
+  const { warmStart, adapter } = written
   // Other sites may have conversations.
   const mayAnswer = tokens.masksPrompts || isPrivate(written)
-  if (!mayAnswer || warmStart === undefined || adapter === undefined || tokenizer === null) return text
+  if (!mayAnswer || warmStart === undefined || adapter === undefined || tokenizer === null) return source
   const outputLayer = await outputLayerOf(await ensureLocalModel(warmStart, listener), written, listener)
   if (outputLayer === undefined) {
     listener.warn(
       `skein cannot read the output layer of ${warmStart}, and so cannot tell whether it can end an answer. If answers run on, start from an instruction-tuned model.`,
     )
-    return text
+    return source
   }
   const isUntrained = async (id: number) =>
     (await distinctness(outputLayer, id)) < leastDistinctness[endsOf(tokenizer).includes(id) ? 'eos' : 'mark']
   const model = { tokenizer, isUntrained, warn: (message: string) => listener.warn(message) }
-  const source = data.template ?? chatmlFor(tokenizer)
-  const template = await withWritableEnd(await withWritableAnswers(source, text.dataset, model), model)
-  return template === source ? text : load(withValues(written, { 'data.template': template }))
+  return withWritableEnd(await withWritableAnswers(source, dataset, model), model)
 }
 
 interface FrozenModel {
@@ -70,7 +116,7 @@ const SEARCHED_TOKENS = 2 ** 22
 /** Checks the added tokens within answers. Empty reasoning moves into the prompt, and anything else is reported. */
 async function withWritableAnswers(
   source: string,
-  { tokens, manifest, ensureShard }: FittedText['dataset'],
+  { tokens, manifest, ensureShard }: Dataset,
   { tokenizer, isUntrained, warn }: FrozenModel,
 ): Promise<string> {
   const read = openTokens(ensureShard === undefined ? tokens.train : tokens.heldOut)

@@ -33,7 +33,7 @@ export function encodeReplay(replayed: readonly ReplaySample[]): Uint8Array {
 
 export function replayDecoder(replay: NonNullable<TrainerSetup['replay']>, vocabulary: number) {
   const { width } = replay.row.replay
-  const length = replay.script.start.length + replay.script.length
+  const length = Math.max(...replay.scripts.map(({ start, length }) => start.length + length))
   const conversation = z
     .strictObject({
       tokens: z.array(z.int().refine((token) => idOf(token) < vocabulary)).max(length),

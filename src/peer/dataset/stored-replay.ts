@@ -10,8 +10,8 @@ import { encodeReplay, replayDecoder } from './shared-replay.js'
 type Setup = NonNullable<TrainerSetup['replay']>
 
 /** The file begins with this, so that it is not used with other data, for a longer run, or if it is damaged. */
-const sealOf = ({ script }: Setup, body: Uint8Array): Buffer =>
-  Buffer.from(sha256(Buffer.from(JSON.stringify(script) + sha256(body))), 'hex')
+const sealOf = ({ scripts }: Setup, body: Uint8Array): Buffer =>
+  Buffer.from(sha256(Buffer.from(JSON.stringify(scripts) + sha256(body))), 'hex')
 
 const SEAL_BYTES = 32
 

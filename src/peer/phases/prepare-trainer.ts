@@ -70,9 +70,7 @@ export async function prepareTrainer(member: EnteredPeer, openTrainer: OpenTrain
   const setup = trainerSetup(effectiveGenesis, dataset, figures, options, base)
   const { layout, frozen: weights = layout.size } = figures.model
   const open = external?.program ? openerOf(external.program, (loss) => onValidated(peer, loss)) : openTrainer
-  const training = trains
-    ? await withReplaySetup(setup, effectiveGenesis.run, dataset.tokenizer, options.name)
-    : setup
+  const training = trains ? await withReplaySetup(setup, effectiveGenesis.run, dataset, options.name) : setup
   const finishReplay = await beginReplay(peer, training.replay)
   const trainer = trains
     ? await withNotices(

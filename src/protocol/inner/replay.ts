@@ -46,7 +46,8 @@ export interface ReplayScript {
 
 export interface ReplaySetup {
   readonly weight: number
-  readonly script: ReplayScript
+  /** One for each way of prompting the model that replay protects. */
+  readonly scripts: readonly ReplayScript[]
   /** The size of a row with room for replay. */
   readonly row: Required<RowSize>
   /** The maximum number of slots that replay takes in a row. By default it takes all free slots. */
@@ -69,7 +70,7 @@ type Rows = readonly (readonly TokenArray[])[]
 export function withReplay(
   data: DataLoader,
   context: number,
-  { row: size, weight, slots = size.slots, inEveryPart }: Omit<ReplaySetup, 'script'>,
+  { row: size, weight, slots = size.slots, inEveryPart }: Omit<ReplaySetup, 'scripts'>,
   pool: () => readonly ReplaySample[],
 ): DataLoader {
   const windows = (batch: Int32Array): Rows => rowsOfBatch(batch, context + 1).map((row) => [row])
@@ -158,7 +159,7 @@ function takeWhileFitting(
 }
 
 /** A sample of the usual size, so that a step that is timed before the real ones exist takes as long as later ones. */
-export function placeholderSample({ script: { start, length }, row }: ReplaySetup): ReplaySample {
+export function placeholderSample({ scripts: [{ start, length }], row }: ReplaySetup): ReplaySample {
   const targets = Math.ceil(length / 2)
   const prompt = [...start, ...new Array<number>(length - targets).fill(0)].map((id) => -1 - id)
   return {

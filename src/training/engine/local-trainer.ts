@@ -43,8 +43,7 @@ import {
 import type { EngineInUse } from './engine-in-use.js'
 import { generateBatched, greedyContinuation } from './generation/batched.js'
 import { Continuation } from './generation/continuation.js'
-import { generateReplay } from './generation/replay-writer.js'
-import { computedOn, withOwnTargets } from './int8/replay-targets.js'
+import { replayPool } from './generation/replay-pool.js'
 import { likeliestIn, measure } from './measuring.js'
 import { Pace } from './pace.js'
 import { Prefetcher } from './prefetcher.js'
@@ -193,10 +192,8 @@ export class LocalTrainer {
       this.#refuseWhenClosing()
       onShare(done)
     }
-    this.#replayed = await this.engine.do('the conversations for replay', async (engine) =>
-      known === null
-        ? computedOn(engine, await generateReplay(engine, replay.script, report, isCutShort))
-        : withOwnTargets(engine, replay.script, known, report),
+    this.#replayed = await this.engine.do('the conversations for replay', (engine) =>
+      replayPool(engine, replay.scripts, known, report, isCutShort),
     )
     return this.#replayed
   }

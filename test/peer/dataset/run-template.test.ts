@@ -5,14 +5,17 @@ import { join } from 'node:path'
 import { peerId } from '../../../src/base/ids.js'
 import { openTokens } from '../../../src/base/node/token-file.js'
 import { warmStartAssignments } from '../../../src/cli/options/warm-start-options.js'
+import { templateOf } from '../../../src/data/chat/template.js'
 import { silentListener } from '../../../src/data/corpus-source.js'
 import { loadCommonText } from '../../../src/peer/dataset/fitted-run.js'
+import { replaySetup } from '../../../src/peer/dataset/replay-setup.js'
 import { withRunTemplate } from '../../../src/peer/dataset/run-template.js'
 import { unfitted } from '../../../src/peer/dataset/site-dataset.js'
 import { checkSameRun, foundRun } from '../../../src/peer/join/founding.js'
 import { readSafetensors, writeSafetensors } from '../../../src/peer/store/safetensors-file.js'
 import { readSwarmFile } from '../../../src/peer/swarm-source.js'
 import { genesisText, parseGenesis } from '../../../src/protocol/swarmfile/genesis.js'
+import type { RunConfig } from '../../../src/protocol/swarmfile/run-schema.js'
 import { Workplace } from '../../cli/processes.js'
 import { assistant, jsonLines, turns, user } from '../../data/chat/marked.js'
 import { chatModel, FIRST_ADDED, saveModel } from '../pretrained/model-folder.js'
@@ -98,6 +101,56 @@ describe('The end of answers', () => {
     assert.match(moved.warnings.join(), /set enable_thinking to false/)
     const { warnings } = await founded(tags, { config: { chat_template: always } })
     assert.match(warnings.join(), /Answers contain <think>, <\/think>, which this model was never trained/)
+  })
+
+  describe('with a model that can think', () => {
+    const chat_template = `${turns("{{ m.role }}:{{ '<think>' ~ (m.reasoning_content or '') ~ '</think>' if m.role == 'assistant' }}{{ m.content }}<|im_end|>")}{{ '<think></think>' if add_generation_prompt and enable_thinking is false }}`
+    const thinks = ({ data }: RunConfig, variables = {}) =>
+      !templateOf(data.template)
+        .ask([{ role: 'user', content: 'Why?' }], undefined, variables)
+        .endsWith('</think>')
+
+    it('follows a prompt with thinking off if the dataset has no reasoning, and a request can turn it on', async () => {
+      const { run, learned, warnings } = await founded([], { config: { chat_template } })
+      assert.deepEqual([learned, thinks(run), thinks(run, { enable_thinking: true })], [[imEnd], false, true])
+      assert.match(warnings.join(), /trained with thinking off/)
+    })
+
+    it('is replayed in both modes, and with thinking the base chooses its first word', async () => {
+      const { run, dataset } = await founded([], { config: { chat_template } })
+      const { tokens, tokenizer } = dataset
+      const { scripts } = replaySetup(run, { tokens, scheduleSteps: [40] }, tokenizer!)
+      assert.deepEqual(
+        scripts.map(({ chat }) => [chat?.toAnswer.includes(tags[1]), chat?.firstWords.length]),
+        [
+          [true, 1],
+          [false, 0],
+        ],
+      )
+    })
+
+    it('follows thinking if the user asks for it, or the dataset has reasoning', async () => {
+      const reasoned = { ...assistant('ooo'), reasoning_content: 'Hm.' }
+      writeFileSync(
+        at('reasoned.jsonl'),
+        jsonLines(...Array.from({ length: 20 }, (_, i) => ({ messages: [user(`Bird ${i}?`), reasoned] }))),
+      )
+      for (const one of [
+        'run.data.templateVariables.enable_thinking=true',
+        `run.data.corpus=${at('reasoned.jsonl')}`,
+      ])
+        assert.ok(thinks((await founded([], { config: { chat_template }, set: [one] })).run), one)
+    })
+  })
+
+  it("is replayed under the dataset's system prompt, and also without it", async () => {
+    const { run, dataset } = await founded([])
+    const { tokens, tokenizer } = dataset
+    const startsWith = (system?: string) =>
+      replaySetup(run, { tokens, scheduleSteps: [40] }, tokenizer!, system).scripts.map(({ start }) =>
+        tokenizer!.decode(start).includes('Be brief.'),
+      )
+    assert.deepEqual([startsWith('Be brief.'), startsWith()], [[true, false], [false]])
   })
 
   it('is refused before training if the model can write no end at all', () =>

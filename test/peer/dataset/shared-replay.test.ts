@@ -16,7 +16,7 @@ describe('The conversations for replay', () => {
   const genesisOf = (run = {}) => ({ founder, run: runSchema.parse(run) })
   const setup = {
     weight: 0.3,
-    script: { count: 1, seed: 1, start: [0], length: 3, ends: [] },
+    scripts: [{ count: 1, seed: 1, start: [0], length: 3, ends: [] }],
     row: { slots: 8, targets: 4, replay: { targets: 3, width: 2 } },
   }
   const written = { tokens: Int32Array.of(-1, -5, 7, 9), means: Float32Array.of(0.1, 0.2, 0.3, 0.4) }
@@ -96,7 +96,7 @@ describe('The conversations for replay', () => {
     await saveReplay(path, setup, [written])
     assert.deepEqual(await loadReplay(path, setup, 10), [written])
     assert.equal(
-      await loadReplay(path, { ...setup, script: { ...setup.script, count: 2 } }, 10),
+      await loadReplay(path, { ...setup, scripts: [{ ...setup.scripts[0], count: 2 }] }, 10),
       undefined,
     )
     appendFileSync(path, '!')

@@ -17,7 +17,7 @@ describe('Pairs with adapters', () => {
     const start = await warmStartOf(run, dataset)
     const figures = runFigures({ run, ...start }, dataset)
     const plain = trainerSetup(text, dataset, figures, oneThread, start.frozen && cachedBase(start.frozen))
-    const setup = await withReplaySetup(plain, run, dataset.tokenizer)
+    const setup = await withReplaySetup(plain, run, dataset)
     const trainers = [await openTrainer(setup, console.warn)]
     try {
       const theta = await initialParameters(run.warmStart, figures.model, trainers[0])

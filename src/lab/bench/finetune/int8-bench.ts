@@ -50,11 +50,11 @@ export async function measureInt8(
   const figures = runFigures({ run, ...start }, dataset)
   const options = { engine: 'onnx-cpu', device: null, threads: 1, slowdown: 1, microBatch: null }
   const plain = trainerSetup({ run }, dataset, figures, options, start.frozen && cachedBase(start.frozen))
-  const { replay, ...setup } = await withReplaySetup(plain, run, dataset.tokenizer)
+  const { replay, ...setup } = await withReplaySetup(plain, run, dataset)
   const trainers: Trainer[] = []
   const open = async (int8: boolean) => {
     say(`preparing ${int8 ? 'int8' : 'float32'} ...`)
-    const few = replay && { ...replay, script: { ...replay.script, count: LANES } }
+    const few = replay && { ...replay, scripts: [{ ...replay.scripts[0], count: LANES }] }
     // Without momentum, the first moment is the last gradient.
     const trainer = await openTrainer(
       { ...setup, int8, replay: few, inner: { ...setup.inner, beta1: 0 } },

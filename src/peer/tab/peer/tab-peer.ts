@@ -95,7 +95,12 @@ export class TabPeer {
     const figures = runFigures(genesis, { tokens })
     const warn = (message: string) => reporter.warn(message)
     const setupWith = (base?: string) => trainerSetup(genesis, { tokens }, figures, usual, base)
-    const planned = await withReplaySetup(setupWith('not downloaded'), genesis.run, tokenizer, name)
+    const planned = await withReplaySetup(
+      setupWith('not downloaded'),
+      genesis.run,
+      { tokenizer, manifest: genesis.data },
+      name,
+    )
     const setup = setupWith(await baseUrl(found, planned, warn))
     const trainer = await openTrainer({ ...setup, replay: planned.replay }, warn)
     const parameters = figures.model.layout.size
