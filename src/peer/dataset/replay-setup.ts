@@ -23,11 +23,11 @@ import { predictionsOf } from '../../training/model/config.js'
 import { askedIn, frameOf } from '../pretrained/chat-frame.js'
 
 /** Forgetting shows in the first words of an answer, and many short conversations cover more than a few long ones. */
-const lengths = { question: 14, withAnswer: 26 }
-/** Replay gets this share of a long row, but at least one conversation and at most `most` slots. */
+const lengths = { question: 14, withAnswer: 22 }
+/** Replay gets this share of a long row, but at least two conversations and at most `most` slots. */
 const room = { share: 1 / 8, most: 128 }
 /** Conversations for each row of the run, and their limits. Writing one costs about as much as replaying it once. */
-const pool = { perRow: 0.6, least: 2 * LANES, most: MAX_REPLAYED }
+const pool = { perRow: 1.2, least: 4 * LANES, most: MAX_REPLAYED }
 
 /** A peer that expects to be one of several who split a batch, and so writes only its share of the conversations. */
 export interface ReplayShare {
@@ -61,7 +61,7 @@ export function replaySetup(
 
   const { slots, targets } = packing?.row ?? { slots: context, targets: context }
   const own = Math.max(
-    ...wordings.map(({ length }) => length),
+    ...wordings.map(({ length }) => 2 * length),
     Math.min(room.most, Math.round(room.share * (packing?.fill?.slots ?? slots))),
   )
   const unshared = wordings.map(({ start }) => {
@@ -150,14 +150,14 @@ function chatWordings(
   )
 }
 
-/** Those of at least a tenth of the conversations. */
-function firstWordsOf(data: readonly TokenArray[]): number[] {
+/** A first word is common if a tenth of the answers have it. */
+function firstWordsOf(data: readonly TokenArray[]): (number | null)[] {
   const all = data.flatMap((tokens) =>
     answerSpans(tokens)
       .slice(0, 1)
       .map(([from]) => tokens[from]),
   )
-  return [...new Set(all)].filter((word) => all.filter((one) => one === word).length >= all.length / 10)
+  return all.map((word) => (all.filter((one) => one === word).length >= all.length / 10 ? word : null))
 }
 
 const plainWording = (tokenizer: Tokenizer, context: number): Wording => ({

@@ -39,8 +39,8 @@ export interface ReplayScript {
     readonly questionLength: number
     /** A sample of the dataset's questions. */
     readonly questions: readonly (readonly number[])[]
-    /** Common first tokens of the dataset's answers, which are used to start the base model's answers. */
-    readonly firstWords: readonly number[]
+    /** The first token of each sampled answer, or null if it is a rare one. They start the base model's answers. */
+    readonly firstWords: readonly (number | null)[]
   }
 }
 

@@ -121,7 +121,7 @@ describe('The end of answers', () => {
       const { tokens, tokenizer } = dataset
       const { scripts } = replaySetup(run, { tokens, scheduleSteps: [40] }, tokenizer!)
       assert.deepEqual(
-        scripts.map(({ chat }) => [chat?.toAnswer.includes(tags[1]), chat?.firstWords.length]),
+        scripts.map(({ chat }) => [chat?.toAnswer.includes(tags[1]), new Set(chat?.firstWords).size]),
         [
           [true, 1],
           [false, 0],

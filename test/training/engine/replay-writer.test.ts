@@ -25,9 +25,13 @@ const counting: Pick<Engine, 'readBase'> = {
 
 describe('The base writes', () => {
   /** The distinct conversations, with their targets in brackets. */
-  async function written(chat?: Partial<ReplayScript['chat']>, ends: number[] = []): Promise<string[]> {
+  async function written(
+    chat?: Partial<ReplayScript['chat']>,
+    ends: number[] = [],
+    length = 6,
+  ): Promise<string[]> {
     const usual = { toAnswer: [30], questionMarks: [], questionLength: 3, questions: [], firstWords: [] }
-    const script = { count: 32, seed: 1, start: [1], length: 6, ends, chat: chat && { ...usual, ...chat } }
+    const script = { count: 32, seed: 1, start: [1], length, ends, chat: chat && { ...usual, ...chat } }
     const all = await generateReplay(counting as Engine, script, () => {})
     const texts = all.map(({ tokens }) =>
       Array.from(tokens, (token) => (token < 0 ? idOf(token) : `[${token}]`)).join(' '),
@@ -91,6 +95,22 @@ describe('The base writes', () => {
       '1 2 3 4 30 35 [36]',
     ])
   })
+
+  it('the ending of that wording after its own subject, as soon as it fits or the subject gets long', async () => {
+    const endedBy = async (word: number) => {
+      const questions = [5, 6, 7, 8].map((subject) => [10, subject, word, 39])
+      const texts = await written({ questions, questionMarks: [39], questionLength: 9 }, [], 9)
+      return texts.find((text) => text.startsWith('1 10'))
+    }
+    assert.equal(await endedBy(12), '1 10 11 12 39 30 [31] [32] [33] [34]')
+    assert.equal(await endedBy(25), '1 10 11 12 13 25 39 30 [31] [32]')
+  })
+
+  it("its own first word as often as the dataset's answers begin with a rare one", async () =>
+    assert.deepEqual(await written({ firstWords: [35, null] }), [
+      '1 2 3 4 30 35 [36]',
+      '1 2 3 4 30 [31] [32]',
+    ]))
 
   it('plain text if it has no chat template', async () => {
     assert.deepEqual(await written(undefined, [4]), ['1 [2] [3] [4]'])

@@ -7,12 +7,17 @@ import type { Engine } from '../engine.js'
 import { Lanes, laneCount, type Prediction } from './lanes.js'
 import { sample } from './sampling.js'
 
-/** The share of questions that begin like one in the dataset. A fine-tune affects similar wordings the most. */
+/** The share of questions that are worded like one in the dataset. A fine-tune affects similar wordings the most. */
 const SIMILAR_SHARE = 0.75
 /** A prefix counts as general wording, without a subject, if at least this many different questions share it. */
 const COMMON = 4
 /** Tokens are drawn among those whose logit is within this of the largest (min-p sampling). */
 const LOGIT_RANGE = 4
+/**
+ * A subject begins with any token within the first range, and has at most so many tokens. It ends sooner if the wording that
+ * follows is within the second range.
+ */
+const subject = { firstRange: 6, tokens: 3, endRange: 8 }
 
 /**
  * @param onShare receives the progress before every forward pass; may throw to stop
@@ -26,7 +31,7 @@ export function generateReplay(
 ): Promise<ReplaySample[]> {
   const { count, start, length, seed, chat } = script
   const known = new Set(chat?.questions.flatMap(pairsIn))
-  const openings = openingsOf(chat?.questions ?? [])
+  const patterns = patternsOf(chat?.questions ?? [])
   const shared = start.slice(0, -1)
   const atOnce = laneCount(engine, count, length)
   const write = async (lanes: Lanes) => {
@@ -34,7 +39,7 @@ export function generateReplay(
     while (written.length < count && !isCutShort()) {
       const drafts = Array.from(
         { length: Math.min(atOnce, count - written.length) },
-        (_, lane) => new Draft(script, openings, randomStream(seed, written.length + lane)),
+        (_, lane) => new Draft(script, patterns, randomStream(seed, written.length + lane)),
       )
       for (let index = 0; index < length && drafts.some(({ isOver }) => !isOver); index++) {
         if (isCutShort()) break
@@ -58,19 +63,37 @@ export function generateReplay(
 const pairsIn = (tokens: readonly number[]): string[] =>
   tokens.slice(1).map((token, i) => `${tokens[i]} ${token}`)
 
-/**
- * Each question up to where its subject begins. The base then asks the same about something else, so the model has to
- * recognize the dataset by its subjects, and not by its wordings.
- */
-function openingsOf(questions: readonly (readonly number[])[]): (readonly number[])[] {
-  const prefixesOf = (question: readonly number[]) => question.map((_, i) => question.slice(0, i + 1))
-  const distinct = [...new Map(questions.map((one) => [one.join(), one])).values()]
+/** The wording of a question around its subject. */
+interface Pattern {
+  readonly opening: readonly number[]
+  readonly ending: readonly number[]
+}
+
+/** For each list, its longest prefix that is common among them; empty if there is none. */
+function commonPrefixes<Item>(lists: readonly (readonly Item[])[]): (readonly Item[])[] {
+  const prefixesOf = (list: readonly Item[]) => list.map((_, i) => list.slice(0, i + 1))
   const counts = new Map<string, number>()
-  for (const prefix of distinct.flatMap(prefixesOf))
+  for (const prefix of lists.flatMap(prefixesOf))
     counts.set(prefix.join(), (counts.get(prefix.join()) ?? 0) + 1)
-  return distinct.map(
-    (one) => prefixesOf(one).findLast((prefix) => counts.get(prefix.join())! >= COMMON) ?? one.slice(0, 1),
+  return lists.map(
+    (list) => prefixesOf(list).findLast((prefix) => counts.get(prefix.join())! >= COMMON) ?? [],
   )
+}
+
+/**
+ * The base fills each pattern with another subject. So the model has to recognize the dataset by its subjects, and not by
+ * its wordings.
+ */
+function patternsOf(questions: readonly (readonly number[])[]): Pattern[] {
+  const distinct = [...new Map(questions.map((one) => [one.join(), one])).values()]
+  const openings = commonPrefixes(distinct).map((prefix, i) =>
+    prefix.length > 0 ? prefix : distinct[i].slice(0, 1),
+  )
+  // An ending counts only among the questions with the same opening, so that comes first in each list.
+  const endings = commonPrefixes(
+    distinct.map((one, i) => [openings[i].join(' '), ...one.slice(openings[i].length).reverse()]),
+  )
+  return openings.map((opening, i) => ({ opening, ending: endings[i].slice(1).reverse().map(Number) }))
 }
 
 /** A conversation while it is being written. */
@@ -83,16 +106,19 @@ class Draft {
   /** Tokens that come next, whatever the base predicts. */
   #given: number[] = []
   #isAsking: boolean
+  /** Unset once its ending has been given. */
+  #pattern?: Pattern
 
   constructor(
     private readonly script: ReplayScript,
-    openings: readonly (readonly number[])[],
+    patterns: readonly Pattern[],
     private readonly uniform: () => number,
   ) {
     this.#tokens = script.start.map((id) => -1 - id)
     this.#isAsking = script.chat !== undefined
-    if (openings.length > 0 && uniform() < SIMILAR_SHARE)
-      this.#given = [...openings[Math.floor(uniform() * openings.length)]]
+    if (patterns.length === 0 || uniform() >= SIMILAR_SHARE) return
+    this.#pattern = patterns[Math.floor(uniform() * patterns.length)]
+    this.#given = [...this.#pattern.opening]
   }
 
   get last(): number {
@@ -116,7 +142,13 @@ class Draft {
   /** The next token of the question; undefined once that is complete. */
   #ask(logits: Float32Array): number | undefined {
     const { toAnswer, questionMarks, questionLength, firstWords } = this.script.chat!
-    const token = this.#given.shift() ?? drawn(logits, LOGIT_RANGE, this.uniform(), questionMarks)
+    this.#endIfDue(logits)
+    const isSubject = this.question.length === this.#pattern?.opening.length
+    const token =
+      this.#given.shift() ??
+      (isSubject
+        ? drawnEvenly(logits, this.uniform())
+        : drawn(logits, LOGIT_RANGE, this.uniform(), questionMarks))
     const isComplete = this.question.length >= questionLength || questionMarks.includes(this.last)
     if (!isComplete && !this.script.ends.includes(token)) {
       this.question.push(token)
@@ -124,9 +156,19 @@ class Draft {
     }
     this.#isAsking = false
     // Forces the first word. Training on the base's own would suppress learned answers to reworded questions.
-    const first = Math.floor(this.uniform() * firstWords.length)
-    this.#given = [...toAnswer, ...firstWords.slice(first, first + 1)]
+    const first = firstWords[Math.floor(this.uniform() * firstWords.length)] ?? null
+    this.#given = first === null ? [...toAnswer] : [...toAnswer, first]
     return undefined
+  }
+
+  /** Continues with the pattern's ending as soon as it can follow the subject, or the subject gets long. */
+  #endIfDue(logits: Float32Array): void {
+    const { opening = [], ending = [] } = this.#pattern ?? {}
+    const length = this.question.length - opening.length
+    if (ending.length === 0 || length < 1) return
+    if (length < subject.tokens && !within(logits, subject.endRange).includes(ending[0])) return
+    this.#given = [...ending]
+    this.#pattern = undefined
   }
 
   finished(): ReplaySample {
@@ -144,6 +186,12 @@ function within(logits: Float32Array, range: number): number[] {
   const ids: number[] = []
   for (let id = 0; id < logits.length; id++) if (logits[id] >= largest - range) ids.push(id)
   return ids
+}
+
+/** Begins a subject with any plausible token. The likeliest ones are mostly articles, and would give few subjects. */
+function drawnEvenly(logits: Float32Array, draw: number): number {
+  const ids = within(logits, subject.firstRange)
+  return ids[Math.floor(draw * ids.length)]
 }
 
 /** @param preferred taken whenever it is in range */
