@@ -20,8 +20,11 @@ export async function writeGeneralQuestions(path: string): Promise<void> {
   await writeFile(path, lines.join(''))
 }
 
-/** Counts the answers, in a file from `skein eval --answers`, in which a word begins with a keyword. */
-export async function countRightAnswers(path: string): Promise<number> {
+/** For each answer in a file from `skein eval --answers`, whether one of its words begins with a keyword. */
+export async function rightAnswersIn(path: string): Promise<boolean[]> {
   const rows: { expected: string; answer: string }[] = (await linesOf(path)).map((line) => JSON.parse(line))
-  return rows.filter(({ expected, answer }) => new RegExp(`\\b(${expected})`, 'i').test(answer)).length
+  return rows.map(({ expected, answer }) => new RegExp(`\\b(${expected})`, 'i').test(answer))
 }
+
+export const countRightAnswers = async (path: string): Promise<number> =>
+  (await rightAnswersIn(path)).filter(Boolean).length
