@@ -1,5 +1,5 @@
-// Settles the chat template of a new run: its date and variables, its thinking mode, and special tokens that the model can write. A base
-// model often has a template whose tokens it never saw, and adapters leave their rows frozen.
+// Settles the chat template of a new run: its date and variables, its thinking mode, and special tokens that the model
+// can write. A base model often has a template whose tokens it never saw, and adapters leave their rows frozen.
 
 import { openTokens } from '../../base/node/token-file.js'
 import { median } from '../../base/statistics.js'

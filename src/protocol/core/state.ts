@@ -24,9 +24,10 @@ import type { Log } from './ledger/log.js'
 import type { Rejoined } from './ledger/manifest.js'
 import type { Address, LogPoint, Manifest } from './messages.js'
 
-/** The facts that a peer is given before its first event. Only its addresses change afterwards. */
+/** Whether a peer takes no rounds: because of its user, or while it waits for its `data`. */
 export type Pause = boolean | 'data'
 
+/** The facts that a peer is given before its first event. Only its addresses change afterwards. */
 export interface PeerSetup {
   /** Set if the dataset is streamed. */
   readonly isStreamed?: boolean
