@@ -28,6 +28,8 @@ const lengths = { question: 14, withAnswer: 22 }
 const room = { share: 1 / 8, most: 128 }
 /** Conversations for each row of the run, and their limits. Writing one costs about as much as replaying it once. */
 const pool = { perRow: 1.2, least: 4 * LANES, most: MAX_REPLAYED }
+/** The share of the conversations that have another prompt than the dataset. */
+const otherPromptShare = 1 / 4
 
 /** A peer that expects to be one of several who split a batch, and so writes only its share of the conversations. */
 export interface ReplayShare {
@@ -55,7 +57,8 @@ export function replaySetup(
   const steps = expectedSteps(run, sum(scheduleSteps), packing ?? { rows: train.length / context })
   const wanted = LANES * Math.ceil((pool.perRow * steps * run.inner.batch) / LANES)
   const all = Math.min(pool.most, Math.max(pool.least, wanted))
-  const count = LANES * Math.max(1, Math.floor(all / peers / wordings.length / LANES))
+  const shares = wordings.length === 1 ? [1] : [1 - otherPromptShare, otherPromptShare]
+  const counts = shares.map((share) => LANES * Math.max(1, Math.floor((share * all) / peers / LANES)))
   // The sites of a federated run differ in their data, and so write different conversations.
   const seed = hash32(run.seed, stream.replay, train.length, ...new TextEncoder().encode(name))
 
@@ -72,7 +75,7 @@ export function replaySetup(
   const added = Math.max(...unshared) + own
   return {
     weight: run.inner.replay ?? 0,
-    scripts: wordings.map((wording, i) => ({ ...wording, count, seed: seed + i })),
+    scripts: wordings.map((wording, i) => ({ ...wording, count: counts[i], seed: seed + i })),
     row: { slots: slots + added, targets, replay },
     ...(packing?.fill && { slots: added }),
     ...(whitensAdapters(run) && { inEveryPart: true }),

@@ -39,7 +39,7 @@ export interface ReplayScript {
     readonly questionLength: number
     /** A sample of the dataset's questions. */
     readonly questions: readonly (readonly number[])[]
-    /** The first token of each sampled answer, or null if it is a rare one. They start the base model's answers. */
+    /** The first token of the answer to each of those, or null if it is a rare one. They start the base model's answers. */
     readonly firstWords: readonly (number | null)[]
   }
 }

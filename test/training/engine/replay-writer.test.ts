@@ -90,7 +90,7 @@ describe('The base writes', () => {
 
   it("a wording of the dataset up to its subject, and an answer after the dataset's first word", async () => {
     const questions = [5, 6, 7, 8].map((subject) => [10, 20, subject])
-    assert.deepEqual(await written({ questions, firstWords: [35] }), [
+    assert.deepEqual(await written({ questions, firstWords: [35, 35, 35, 35] }), [
       '1 10 20 21 30 35 [36]',
       '1 2 3 4 30 35 [36]',
     ])
@@ -111,6 +111,14 @@ describe('The base writes', () => {
       '1 2 3 4 30 35 [36]',
       '1 2 3 4 30 [31] [32]',
     ]))
+
+  it('after each wording the first word of its own answer', async () => {
+    const texts = await written({ questions: [[10], [20]], firstWords: [35, null] })
+    assert.deepEqual(
+      texts.filter((text) => !text.startsWith('1 2 ')),
+      ['1 10 11 12 30 35 [36]', '1 20 21 22 30 [31] [32]'],
+    )
+  })
 
   it('plain text if it has no chat template', async () => {
     assert.deepEqual(await written(undefined, [4]), ['1 [2] [3] [4]'])

@@ -31,7 +31,7 @@ export function generateReplay(
 ): Promise<ReplaySample[]> {
   const { count, start, length, seed, chat } = script
   const known = new Set(chat?.questions.flatMap(pairsIn))
-  const patterns = patternsOf(chat?.questions ?? [])
+  const patterns = patternsOf(chat?.questions ?? [], chat?.firstWords ?? [])
   const shared = start.slice(0, -1)
   const atOnce = laneCount(engine, count, length)
   const write = async (lanes: Lanes) => {
@@ -63,10 +63,11 @@ export function generateReplay(
 const pairsIn = (tokens: readonly number[]): string[] =>
   tokens.slice(1).map((token, i) => `${tokens[i]} ${token}`)
 
-/** The wording of a question around its subject. */
+/** The wording of a question around its subject, and the first word of its answer. */
 interface Pattern {
   readonly opening: readonly number[]
   readonly ending: readonly number[]
+  readonly firstWord: number | null
 }
 
 /** For each list, its longest prefix that is common among them; empty if there is none. */
@@ -84,7 +85,11 @@ function commonPrefixes<Item>(lists: readonly (readonly Item[])[]): (readonly It
  * The base fills each pattern with another subject. So the model has to recognize the dataset by its subjects, and not by
  * its wordings.
  */
-function patternsOf(questions: readonly (readonly number[])[]): Pattern[] {
+function patternsOf(
+  questions: readonly (readonly number[])[],
+  firstWords: readonly (number | null)[],
+): Pattern[] {
+  const firstWordOf = new Map(questions.map((one, i) => [one.join(), firstWords[i]]))
   const distinct = [...new Map(questions.map((one) => [one.join(), one])).values()]
   const openings = commonPrefixes(distinct).map((prefix, i) =>
     prefix.length > 0 ? prefix : distinct[i].slice(0, 1),
@@ -93,7 +98,11 @@ function patternsOf(questions: readonly (readonly number[])[]): Pattern[] {
   const endings = commonPrefixes(
     distinct.map((one, i) => [openings[i].join(' '), ...one.slice(openings[i].length).reverse()]),
   )
-  return openings.map((opening, i) => ({ opening, ending: endings[i].slice(1).reverse().map(Number) }))
+  return openings.map((opening, i) => ({
+    opening,
+    ending: endings[i].slice(1).reverse().map(Number),
+    firstWord: firstWordOf.get(distinct[i].join()) ?? null,
+  }))
 }
 
 /** A conversation while it is being written. */
@@ -106,8 +115,9 @@ class Draft {
   /** Tokens that come next, whatever the base predicts. */
   #given: number[] = []
   #isAsking: boolean
-  /** Unset once its ending has been given. */
-  #pattern?: Pattern
+  readonly #pattern?: Pattern
+  /** The pattern's ending, until it has been given. */
+  #ending: readonly number[] = []
 
   constructor(
     private readonly script: ReplayScript,
@@ -119,6 +129,7 @@ class Draft {
     if (patterns.length === 0 || uniform() >= SIMILAR_SHARE) return
     this.#pattern = patterns[Math.floor(uniform() * patterns.length)]
     this.#given = [...this.#pattern.opening]
+    this.#ending = this.#pattern.ending
   }
 
   get last(): number {
@@ -156,19 +167,20 @@ class Draft {
     }
     this.#isAsking = false
     // Forces the first word. Training on the base's own would suppress learned answers to reworded questions.
-    const first = firstWords[Math.floor(this.uniform() * firstWords.length)] ?? null
+    const any = firstWords[Math.floor(this.uniform() * firstWords.length)] ?? null
+    const first = this.#pattern === undefined ? any : this.#pattern.firstWord
     this.#given = first === null ? [...toAnswer] : [...toAnswer, first]
     return undefined
   }
 
   /** Continues with the pattern's ending as soon as it can follow the subject, or the subject gets long. */
   #endIfDue(logits: Float32Array): void {
-    const { opening = [], ending = [] } = this.#pattern ?? {}
-    const length = this.question.length - opening.length
+    const ending = this.#ending
+    const length = this.question.length - (this.#pattern?.opening.length ?? 0)
     if (ending.length === 0 || length < 1) return
     if (length < subject.tokens && !within(logits, subject.endRange).includes(ending[0])) return
     this.#given = [...ending]
-    this.#pattern = undefined
+    this.#ending = []
   }
 
   finished(): ReplaySample {
