@@ -139,7 +139,7 @@ export async function foundNewRun(
     foundRun({ ...swarm, clusters }, manifest, start, self, withAggregation(run, swarm.clusters.length)),
     rule,
   )
-  const planned = withPlan(founded, runFigures(founded, dataset, external?.tensors))
+  const planned = withPlan(founded, runFigures({ run, ...start }, dataset, external?.tensors))
   const { genesis, inherited } = await afterPreviousStage(planned, options, membership)
   return {
     ...entered(genesis, options, { dataset, run }, cluster),
