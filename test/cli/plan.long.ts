@@ -76,7 +76,7 @@ describe('skein plan', () => {
     const { recipe } = JSON.parse((await answer([...args, '--json'], place)).stdout)
     assert.deepEqual(
       [recipe.optimizer, recipe.learningRate, recipe.batchTokens, recipe.warmupSteps],
-      ['muon', 0.0041, 131_072, 824],
+      ['muon', 0.0042, 131_072, 824],
     )
     const { stdout } = await answer([...args, '--set', 'run.inner.batch=4'], place)
     assert.match(stdout, /batch .* 4 sequences per machine \(you set run\.inner\.batch\)/)

@@ -373,9 +373,16 @@ describe('The published chat template', function () {
             { messages: [question] },
             60,
           )
+          // These answers have no reasoning, so a model that thinks by default was trained with thinking off.
+          const [asUsual, direct] = [{}, { enable_thinking: false }].map(
+            (variables) =>
+              model.tokenizer.encode(
+                templateOf(model.template).ask([system('Be brief.'), question], undefined, variables),
+              ).length,
+          )
           assert.deepEqual(
             [message.content.trim(), prompt_eval_count],
-            [answer.content, model.all[1].prompt.length],
+            [answer.content, model.all[1].prompt.length + direct - asUsual],
           )
           assert.equal(
             await skein('sample', `${name}-answers`, '--chat', question.content, '--temperature', '0'),
