@@ -102,12 +102,7 @@ for path in sys.argv[2:]:
 
   it('make one peer of two nodes under Slurm', async () => {
     const program = [python, example('train.py'), text, '--steps', '60']
-    // With asynchronous rounds, the founder could take all 60 steps before the two ranks have finished a round.
-    const founder = machine(
-      'site',
-      ['up', 'solo', '--set', 'run.startPeers=2', '--set', 'run.grace=all'],
-      program,
-    )
+    const founder = machine('site', ['up', 'solo', '--set', 'run.startPeers=2'], program)
     const scripts = {
       skein: `a=$1 b=$2; shift 2; exec '${process.execPath}' '${realMain}' $a $b --listen 127.0.0.1 "$@"`,
       // The job's own folder stays as it is.
