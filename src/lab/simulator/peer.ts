@@ -26,6 +26,8 @@ export interface Device extends Pace {
   readonly behindNat?: boolean
   /** Connects only to peers of its own cluster. */
   readonly staysInCluster?: boolean
+  /** Its speed is unknown until its first round is done, like that of a user's own loop. */
+  readonly isUncalibrated?: boolean
   /** Speed of its clock relative to real time, to simulate clock skew. */
   readonly clockRate?: number
   /** How many times slower its disk is than a fast one. */
@@ -58,7 +60,7 @@ export interface Memory {
   readonly serve: Executor['serve']
   readonly snapshots: Map<Version, Snapshot>
   /** Starts the peer's participation in the swarm. @param speed local steps per second */
-  begin(speed: number): void
+  begin(speed: number | null): void
   hear(from: PeerId, message: Message, channel: Channel): void
   connected(peer: PeerId): void
   disconnected(peer: PeerId): void

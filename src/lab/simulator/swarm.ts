@@ -113,7 +113,7 @@ export class SimulatedSwarm {
       (this.options.open ?? openProcess)(this.#parts, peer, setup, snapshots),
     )
     this.invariants.forget(name)
-    peer.memory?.begin(1000 / stepsMs(peer.device, this.clock.now, 1))
+    peer.memory?.begin(peer.device.isUncalibrated ? null : 1000 / stepsMs(peer.device, this.clock.now, 1))
     this.network.join(peer)
   }
 

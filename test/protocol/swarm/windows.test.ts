@@ -1,7 +1,7 @@
 // Grace windows (Alg. 2, 4, 5) as the leader applies them: which workers it waits for.
 import assert from 'node:assert/strict'
 import { quietNetwork } from '../../../src/lab/simulator/network.js'
-import { simulate } from './swarms.js'
+import { appliedSince, outcomes, simulate } from './swarms.js'
 
 /** Versions that the assignments of each window start from, with their workers, in order. */
 function windowsOf(swarm: ReturnType<typeof simulate>) {
@@ -43,6 +43,28 @@ describe('A grace window', () => {
     assert.ok(waits.length > 5)
     assert.ok(waits.filter((wait) => wait < 50).length >= waits.length / 2, `alice waited ${waits} ms`)
   })
+
+  for (const recipe of [undefined, 'auto'])
+    describe(`of the first rounds, ${recipe ? 'with' : 'without'} the recipe,`, () => {
+      async function contributorsIf(secondsPerStep: number): Promise<string[]> {
+        const devices = [
+          { name: 'alice', cluster: 'lake', secondsPerStep: 0.02, isUncalibrated: true },
+          { name: 'bob', cluster: 'lake', secondsPerStep, isUncalibrated: true },
+        ]
+        const changes = { recipe, startPeers: 2, stop: { steps: 60 } }
+        const swarm = await simulate({ devices, changes }).startAll().run(60_000)
+        assert.equal(outcomes(swarm).alice, 'finished')
+        return [...appliedSince(swarm, 0)].sort()
+      }
+
+      it('waits for a worker of unknown speed, so that a short run does not end without it', async () => {
+        assert.deepEqual(await contributorsIf(0.4), ['alice', 'bob'])
+      })
+
+      it('does not wait for long', async () => {
+        assert.deepEqual(await contributorsIf(100), ['alice'])
+      })
+    })
 
   it('also includes workers on a slow link if the run aligns rounds', async () => {
     const devices = ['alice', 'bob'].map((name) => ({ name, cluster: name, secondsPerStep: 0.1 }))

@@ -23,7 +23,7 @@ import { changeRounds, type StepContext } from '../../step-context.js'
 import { askForLoss } from '../../validation/collecting.js'
 import { timeLimitOf } from '../stop.js'
 import { hasOpenRoundInWindow, planTimedRound, runningCadence, waitMs } from './cadence.js'
-import { fastestOf, graceWindowMs, type Pace, paceOf, stepsFor } from './round-times.js'
+import { fastestOf, graceWindowMs, type Pace, paceOf, speedOf, stepsFor } from './round-times.js'
 import {
   commitsSlowly,
   progressFor,
@@ -54,9 +54,18 @@ function tunedConfig(run: RunConfig, { proposed: { tuned } }: LeaderState): RunC
   return { ...run, localSteps: tuned.tuning.localSteps, align: recipeChooses(run, 'align') || run.align }
 }
 
+/**
+ * Whether a worker that began the run has not been measured yet. A user's loop is not calibrated, and its first steps are
+ * slow. Without a wait, which `haveWaitedEnough` limits, the others might finish a short run before it is back.
+ */
+const awaitsFirstSpeeds = ({ proposed }: LeaderState, { grace }: RunConfig): boolean =>
+  grace === 'auto' &&
+  proposed.window === 1 &&
+  proposed.open.some(({ worker }) => speedOf(memberOf(proposed, worker)) === null)
+
 /** The length of a grace window that opens now. It is infinite if the window waits for all workers. */
 export const windowMs = (lead: LeaderState, run: RunConfig, at: number): number =>
-  pacingOf(run) === 'quotas'
+  pacingOf(run) === 'quotas' || awaitsFirstSpeeds(lead, run)
     ? Number.POSITIVE_INFINITY
     : lead.rounds.cadence === null
       ? graceWindowMs(lead, tunedConfig(run, lead))
