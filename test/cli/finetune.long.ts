@@ -93,7 +93,7 @@ describe('A fine-tune with adapters', () => {
     )
     assert.match(recordsOf(records, 'replay')[0].off ?? '', /labels/)
     assert.equal(recordsOf(records, 'best').at(-1)?.isResult, false)
-    assert.equal(JSON.parse(readFileSync(at('labels', 'genesis.json'), 'utf8')).run.inner.promptDropout, 0.15)
+    assert.equal(JSON.parse(readFileSync(at('labels', 'genesis.json'), 'utf8')).run.inner.promptDropout, 0.1)
     assert.equal(
       JSON.parse((await skein('eval', 'labels', ...table, '--checkpoint', 'best')).stdout).answers,
       40,

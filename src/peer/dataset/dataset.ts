@@ -36,8 +36,8 @@ import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
 import { loadCustomModel } from '../../training/model/custom/load.js'
 import type { DataShape } from '../../training/model/kinds.js'
 import { ownFile } from '../join/founding.js'
+import { answerKindOf } from './answer-kind.js'
 import { cachedText } from './cached-text.js'
-import { areLabels } from './labels.js'
 import { fitConversations, holdOutAnother, withTooLong } from './packed-text.js'
 import type { DatasetStream } from './stream/dataset-stream.js'
 import { newStream, suitsStreaming, usualTokens } from './stream/new-stream.js'
@@ -49,6 +49,8 @@ export interface Dataset {
   readonly manifest: DataManifest
   /** For conversations: the rows that hold about `inner.batch` of them. */
   readonly rowsPerStep?: number
+  /** Set for a new run whose conversations ask for each answer in several wordings. */
+  readonly hasFacts?: boolean
   /** Where the data came from, for messages. */
   readonly source: string
   /** Set if only the lengths are known, on a peer that does not train. */
@@ -122,13 +124,13 @@ export async function loadDataset(
   }
   const fit = resplit === null ? first : fitConversations({ ...run, model }, resplit)
   const look = withTooLong(looks[0], fit, run)
-  const hasLabels = () => {
-    const part = openTokens(ensureShard === undefined ? tokens.train : tokens.heldOut)
-    return areLabels(sampleConversations(part, fit.packing.context), read.tokenizer!)
-  }
+  const part = ensureShard === undefined ? tokens.train : tokens.heldOut
+  const answers =
+    known === undefined &&
+    answerKindOf(sampleConversations(openTokens(part), fit.packing.context), read.tokenizer!)
   const packing = known ?? {
     ...fit.packing,
-    ...(hasLabels() && { labels: true as const }),
+    ...(answers === 'labels' && { labels: true as const }),
     ...(readerOf(rules).shufflesConversations && { shuffled: true as const }),
   }
   listener.found?.({ ...look, conversations: { train: packing.conversations, heldOut: packing.heldOut } })
@@ -137,6 +139,7 @@ export async function loadDataset(
     tokens: { ...tokens, packing },
     manifest: { ...manifest, packing, ...(look.chats && { chats: look.chats }) },
     rowsPerStep: fit.batch,
+    ...(answers === 'facts' && { hasFacts: true }),
   }
 }
 

@@ -30,13 +30,18 @@ export interface Launch {
 export const machinesOf = ({ startPeers }: RunConfig, { machines = 1 }: Launch): number =>
   Math.max(startPeers, machines)
 
-/** Applies the recipe's plan for training from scratch. */
-export const withPretrainingPlan = (run: RunConfig, parameters: number, launch: Launch): RunConfig =>
-  planPretraining(
-    run,
-    { parameters, machines: machinesOf(run, launch) },
-    launch.isTimed ? undefined : run.stop.tokens,
-  )
+/** Applies the recipe's plan for training from scratch. @param epochTokens the size of the dataset, if epochs may end the run */
+export function withPretrainingPlan(
+  run: RunConfig,
+  parameters: number,
+  launch: Launch,
+  epochTokens = Infinity,
+): RunConfig {
+  const { tokens = Infinity, epochs } = run.stop
+  const budget = Math.min(tokens, typeof epochs === 'number' ? epochs * epochTokens : Infinity)
+  const facts = { parameters, machines: machinesOf(run, launch) }
+  return planPretraining(run, facts, launch.isTimed || budget === Infinity ? undefined : budget)
+}
 
 export interface FittedText {
   readonly dataset: Dataset
@@ -84,9 +89,10 @@ export function fittedRun(
     { run: withOverlap(run, parameters), parameters, tokensPerStep },
     epochPlan,
     tokens.packing,
+    dataset.hasFacts,
   )
   const isPretraining = run.warmStart === undefined && tokens.packing === undefined
-  return isPretraining ? withPretrainingPlan(fitted, parameters, launch) : fitted
+  return isPretraining ? withPretrainingPlan(fitted, parameters, launch, tokens.train.length) : fitted
 }
 
 /** Records the token at which the document mask separates documents, since not every peer has the tokenizer. */

@@ -1,6 +1,6 @@
 // The settings that the recipe chooses once, when a new run's dataset is known.
 
-import { clamp, toTwoDigits } from '../../base/statistics.js'
+import { toTwoDigits } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
 import type { TokenSplit } from '../ports/trainer.js'
 import { allows, obstacleTo, remedyFor } from '../swarmfile/combinations.js'
@@ -79,20 +79,26 @@ function adapterWeightDecay(model: ModelFacts, length: number): number {
   return toTwoDigits(sum / innerRate(model, length) / Math.max(length, adapterDecay.steps))
 }
 
-/** The more often each prompt is read, the more of it is dropped. */
-const promptDropoutFor = (epochs: number): number => toTwoDigits(clamp(0.03 * (epochs - 1), 0, 0.15))
+/** Where many prompts have the same answer, a model that reads them repeatedly should not rely on their exact words. */
+const promptDropout = 0.1
 
 /** Fits the warm-up, prompt dropout and weight decay to the length of a run whose stop rule counts epochs. */
-export function fitToLength(model: ModelFacts, epochPlan?: EpochPlan, packing?: Packing): RunConfig {
+export function fitToLength(
+  model: ModelFacts,
+  epochPlan?: EpochPlan,
+  packing?: Packing,
+  hasFacts = false,
+): RunConfig {
   const { run } = model
   const steps = stepsOfEpochs(run.stop, epochPlan)
   if (steps === undefined) return run
   const newData = packing === undefined ? 'text' : 'answers'
+  const answersRecur = (hasFacts || packing?.labels) && run.adapter !== undefined && !isPrivate(run)
   return withValues(run, {
     ...(isFineTune(run) &&
-      trainsClassifier(run, packing) && {
-        'inner.promptDropout':
-          run.inner.promptDropout ?? promptDropoutFor(epochCount(run.stop, epochPlan) ?? 1),
+      answersRecur &&
+      epochCount(run.stop, epochPlan)! > 1 && {
+        'inner.promptDropout': run.inner.promptDropout ?? promptDropout,
       }),
     ...(recipeChooses(run, 'inner.warmupSteps') && {
       'inner.warmupSteps': warmupFor(steps, run.inner.warmupSteps),

@@ -84,7 +84,7 @@ export const innerSchema = z.strictObject({
   promptDropout: decay
     .optional()
     .describe(
-      'Probability of dropping each prompt token during training, to reduce overfitting. Tokens that all conversations have are kept. For adapters on labels, the recipe sets 0.03 for each epoch after the first, up to 0.15.',
+      'Probability of dropping each prompt token during training, to reduce overfitting. Tokens that all conversations have are kept. The recipe sets 0.1 for adapters that train for several epochs on labels, or on facts that are asked for in several wordings.',
     ),
   beta1: decay.default(0.9).describe('Decay rate of the first moment, which is also the momentum of Muon.'),
   beta2: decay.default(0.95).describe('Decay rate of the second moment.'),

@@ -77,6 +77,33 @@ describe('A new run', () => {
     assert.deepEqual(unfitted(genesis.run, genesis).inner, swarm.run.inner)
   })
 
+  it('plans for a budget in epochs as for the same budget in tokens', async () => {
+    const runWith = (stop: string) =>
+      readSwarmFile('solo', ['run.data.tokenizer=byte', 'run.data.shards=1', `run.stop={${stop}}`]).run
+    const byEpochs = runWith('epochs: 5000')
+    const dataset = await loadDataset(byEpochs, byEpochs.data.corpus)
+    const { batch } = fittedRun(runWith(`tokens: ${5000 * dataset.tokens.train.length}`), dataset).inner
+    assert.ok(batch > byEpochs.inner.batch)
+    assert.equal(fittedRun(byEpochs, dataset).inner.batch, batch)
+  })
+
+  it('drops prompt tokens only if several epochs ask for each answer in several wordings', async () => {
+    const dropoutFor = async (answer: (i: number) => string, epochs: number, question = (i: number) => i) => {
+      const lines = Array.from({ length: 80 }, (_, i) =>
+        JSON.stringify({ prompt: `Question ${question(i)}?`, completion: answer(i) }),
+      )
+      const { swarm, dataset } = await founded(lines.join('\n'), `run.stop={epochs: ${epochs}}`)
+      const { adapter } = readSwarmFile('finetune', ['run.warmStart=base']).run
+      return fittedRun({ ...swarm.run, warmStart: 'base', adapter }, dataset).inner.promptDropout
+    }
+    const fact = (i: number) => `It is at mill ${i % 20}.`
+    assert.equal(await dropoutFor(fact, 3), 0.1)
+    assert.equal(await dropoutFor((i) => `class${i % 4}`, 3), 0.1)
+    assert.equal(await dropoutFor(fact, 1), undefined)
+    assert.equal(await dropoutFor((i) => `It is at mill ${i}.`, 3), undefined, 'no answer recurs')
+    assert.equal(await dropoutFor(fact, 3, (i) => i % 20), undefined, 'the conversations are copies')
+  })
+
   it('takes smaller batches for a few epochs over a short text, but not if a time limit replaces them', async () => {
     const { run } = readSwarmFile('solo', ['run.stop={epochs: 2}', 'run.data.tokenizer=byte'])
     const text = Array.from({ length: 300 }, (_, i) => `Bird ${i} is at the mill.`).join('\n')
