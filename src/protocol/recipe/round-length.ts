@@ -8,7 +8,6 @@ import { isExternal } from '../swarmfile/external.js'
 import { whitensAdapters } from './choices.js'
 import { minSplitRounds } from './global-batch.js'
 import type { RunFacts } from './run-facts.js'
-import { effectiveMachines, stepShares } from './worker-weights.js'
 
 /**
  * The default round length. A run that ends after a number of versions never gets less, as it would then train less.
@@ -22,23 +21,21 @@ const minSteps = 10
 const maxSteps = 200
 /** Dividing a run into more rounds than this hardly improves its result. */
 const enoughRounds = 200
-/** However slow the links are, rounds are doubled only while the run still has this many. */
+/** However slow the links are, a run has at least this many rounds. */
 const minRounds = 8
 /** A fine-tune on a small dataset still gets about this many rounds, so that there are versions to choose from. */
 const minRoundsByEpochs = 5
 /** A federated run gets about this many rounds or more, because each site's round partly undoes those of the others. */
 const minFederatedRounds = 24
-/** A run that ends after a number of versions doubles its rounds at most this often, as each doubling prolongs it. */
-const maxDoublingsByVersions = 3
-/** The fraction of the progress per step that remains each time the round length doubles. */
-const efficiencyPerDoubling = { together: 0.92, alone: 0.98 }
+/** A run that ends after a number of versions is prolonged by longer rounds, so they grow at most by this factor. */
+const maxGrowthByVersions = 8
+/** Once a round is this many times as long as the wait in it, the workers' drift costs more than a longer one saves. */
+const roundPerWait = 6
 /**
  * Workers in a run of R rounds make R / (R + this) of the progress per step that they would with very short rounds. The
  * outer momentum needs some rounds to build up, and to settle at the end.
  */
 const wastedRounds = 10
-/** With n machines, the speedup to a given loss is about n to this power. */
-const speedupPower = 0.4
 /** The length to assume for a run whose end cannot be predicted. */
 const assumedRunLength = 30_000
 
@@ -55,8 +52,9 @@ export const localStepsByEpochs = (length: number): number =>
   Math.min(defaultSteps, Math.ceil(length / minRoundsByEpochs))
 
 /**
- * Chooses the round length H. It starts from the shortest useful length, and takes the number of doublings with the
- * best estimated progress per second: longer rounds lose less time to transfers, but learn less per step.
+ * Chooses the round length H. It is the shortest useful one, unless workers wait between rounds. With a wait of w steps
+ * in a run of T, the progress per second is about H / (H + w) * T / (T + wastedRounds * H), which is largest at
+ * H = sqrt(w T / wastedRounds).
  */
 export function chooseRoundLength(facts: RunFacts): number {
   const { run, workers, pause, horizon } = facts
@@ -76,22 +74,17 @@ export function chooseRoundLength(facts: RunFacts): number {
   // A single worker ignores timings, so that its seed alone determines the model. An external trainer is an exception,
   // because a GPU would then spend most of its time on the exchange.
   if (isAlone && horizon?.by !== 'time' && !isExternal(run)) return shortest
-  const perDoubling = isAlone ? efficiencyPerDoubling.alone : efficiencyPerDoubling.together
-  const byRounds = (steps: number) =>
-    isAlone || endsByVersions ? 1 : length / (length + wastedRounds * steps)
-  const progress = (doublings: number): number => {
-    const steps = shortest * 2 ** doublings
-    const shares = stepShares(workers, steps)
-    // If the run ends after a number of versions, longer rounds prolong it, so a busy machine must not cause them.
-    const busy = endsByVersions ? 1 : steps / (steps + pause)
-    const efficiency = Math.min(perDoubling ** doublings, byRounds(steps) / byRounds(shortest))
-    return busy * Math.max(...shares) * effectiveMachines(shares) ** speedupPower * efficiency
-  }
-  const most = endsByVersions ? maxDoublingsByVersions : Math.log2(length / minRounds / shortest)
-  let best = 0
-  for (let doublings = 1; doublings <= most; doublings++)
-    if (progress(doublings) > progress(best)) best = doublings
-  return shortest * 2 ** best
+  // The median ignores a few slow links among fast ones.
+  const overhead = workers.map((one) => one.overhead).sort((a, b) => a - b)[workers.length >> 1] ?? 0
+  // A busy machine causes pauses too, and must not prolong the run.
+  if (endsByVersions)
+    return Math.round(clamp(roundPerWait * overhead, shortest, maxGrowthByVersions * shortest))
+  const wait = pause + overhead
+  // A single worker has no outer momentum, and cannot drift from others.
+  const best = isAlone
+    ? Math.sqrt(wait * length)
+    : Math.min(roundPerWait * wait, Math.sqrt((wait * length) / wastedRounds))
+  return Math.max(shortest, Math.floor(Math.min(best, length / minRounds)))
 }
 
 /**

@@ -96,7 +96,7 @@ function tuneForSplitBatch(facts: RunFacts, length: number, epochFactor: number)
   const batches = batchesOf(workers)
   const globalBatch = sum(batches)
   const alone = innerRate(facts, whitensAdapters(run) ? length : length * globalBatch)
-  const machines = globalBatch / Math.max(...batches)
+  const machines = effectiveMachines(batches)
   // With Muon, the mean update is much shorter than each. A high outer rate makes up for that, where momentum would overshoot.
   const outer = whitensAdapters(run)
     ? { rate: toTwoDigits(Math.min(machines, maxOuterRate)), momentum: 0 }

@@ -31,29 +31,13 @@ export const stepShares = (workers: readonly WorkerMeasurement[], steps: number)
 export const batchesOf = (workers: readonly WorkerMeasurement[]): number[] =>
   workers.map(({ speed, batch = 1 }) => speed * batch)
 
-const moment = (shares: readonly number[], power: number): number =>
-  sum(shares.map((share) => share ** power))
-
-/**
- * Returns the effective number of machines: the number of equal machines whose mean has as little noise as the weighted
- * mean of workers with these shares.
- */
+/** Returns the effective number of machines: how many of the fastest would do the work of all. */
 export const effectiveMachines = (shares: readonly number[]): number =>
-  moment(shares, 3) === 0 ? 1 : Math.max(1, moment(shares, 2) ** 2 / moment(shares, 3))
+  sum(shares) > 0 ? sum(shares) / Math.max(...shares) : 1
 
-/** The limit on the sum of a round's weights. A larger sum would overshoot where even a few steps reach the minimum. */
-const maxTotalWeight = 1.1
-
-/**
- * Returns the weight of a contribution, which is proportional to its steps. The weights are normalized so that a round
- * moves the model about as far as its fastest worker would alone. The plain mean of a fast and a very slow worker would
- * halve the fast worker's progress.
- */
-export function weightOf(share: number, shares: readonly number[]): number {
-  const maxShare = Math.max(...shares)
-  if (!(maxShare > 0)) return 1
-  return Math.min(share, maxShare) / Math.max(moment(shares, 2) / maxShare, sum(shares) / maxTotalWeight)
-}
+/** Returns the weight of a contribution, which is its share of the round's expected steps. */
+export const weightOf = (share: number, shares: readonly number[]): number =>
+  sum(shares) > 0 ? Math.min(share, Math.max(...shares)) / sum(shares) : 1
 
 /** Returns the weight of a contribution with a split batch, which is its share of the round's expected tokens. */
 export const weightByTokens = (share: number, batch: number, workers: readonly WorkerMeasurement[]): number =>

@@ -75,18 +75,19 @@ describe("The recipe's outer step", () => {
 describe('The weights of a round', () => {
   it('are 1/N for equal workers', () => assert.equal(weightOf(1, [1, 1, 1, 1]), 1 / 4))
 
-  it("preserve a fast worker's progress beside a worker that is ten times slower", () => {
-    const shares = [1, 0.1]
-    assert.ok(Math.abs(sum(shares.map((share) => share * weightOf(share, shares))) - 1) < 1e-12)
-  })
+  it('are in proportion to the steps', () =>
+    assert.deepEqual(
+      [1, 0.25].map((share) => weightOf(share, [1, 0.25])),
+      [0.8, 0.2],
+    ))
 
-  it('add up to between 1 and 1.1, with an effective number of machines of at most the real number', () =>
+  it('add up to 1, with an effective number of machines of at most the real number', () =>
     fc.assert(
       fc.property(
         fc.array(fc.double({ min: 0.001, max: 1, noNaN: true }), { minLength: 1, maxLength: 40 }),
         (shares) => {
           const all = sum(shares.map((share) => weightOf(share, shares)))
-          assert.ok(all > 1 - 1e-9 && all < 1.1 + 1e-9, String(all))
+          assert.ok(Math.abs(all - 1) < 1e-9, String(all))
           assert.ok(effectiveMachines(shares) >= 1 && effectiveMachines(shares) < shares.length + 1e-9)
         },
       ),
@@ -135,24 +136,24 @@ describe('The recipe', () => {
   it('lengthens rounds if most links are slow, but not for one slow link among fast ones', () => {
     const steps = (far: number, near: number) =>
       chosen({ workers: [...equal(near), ...equal(far, 10)] }).localSteps
-    assert.deepEqual([steps(0, 3), steps(1, 3), steps(2, 1)], [10, 10, 20])
+    assert.deepEqual([steps(0, 3), steps(1, 3), steps(2, 1)], [10, 10, 31])
   })
 
   it('lengthens rounds if the pauses between them are long, unless the run ends after a number of versions', () => {
     const counted = { by: 'versions', done: 0, perRound: 0.02 } as const
-    assert.equal(chosen({ workers: equal(3), pause: 10 }).localSteps, 40)
+    assert.equal(chosen({ workers: equal(3), pause: 10 }).localSteps, 31)
     assert.equal(chosen({ workers: equal(3), pause: 10, horizon: counted }).localSteps, 30)
   })
 
   it('leaves a short run enough rounds for the outer momentum, even if the pauses are long', () => {
     const rounds = (steps: number) =>
       steps / chosen({ workers: equal(8), pause: 6, horizon: lasting(steps) }).localSteps
-    assert.deepEqual([600, 1000, 4000].map(rounds), [30, 50, 100])
+    assert.deepEqual([600, 1000, 4000].map(rounds).map(Math.round), [33, 42, 111])
   })
 
   it("lengthens a single worker's rounds for long pauses only if the run has a time limit", () => {
     const steps = { ...lasting(10_000), by: 'steps' } as const
-    assert.equal(chosen({ pause: 10, horizon: lasting(10_000) }).localSteps, 400)
+    assert.equal(chosen({ pause: 10, horizon: lasting(10_000) }).localSteps, 316)
     assert.equal(chosen({ pause: 10, horizon: steps }).localSteps, 50)
   })
 

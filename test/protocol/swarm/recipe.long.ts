@@ -127,7 +127,7 @@ describe('A run with a recipe', () => {
     const [, , { weight, steps }] = entries('apply').filter(
       ({ worker }) => worker === swarm.peer('peer-3').id,
     )
-    assert.ok(steps >= 95 && weight > 0.6, `${steps} steps with a weight of ${weight}`)
+    assert.ok(steps >= 95 && Math.abs(weight - 1 / 1.7) < 0.01, `${steps} steps with a weight of ${weight}`)
   })
 
   it('decays the learning rate towards its time limit, even if the limit and the leader change', async () => {
