@@ -25,7 +25,12 @@ const textEpochs = 2
 /** With Muon, adapters need only so many epochs or steps. The loss on facts first stays at chance for a while. */
 export const whitenedRun = { epochs: 3, labelEpochs: 4, steps: 40 }
 
-/** Chooses the epochs of a single worker, for its data and its optimizer. @param steps those of one epoch */
+/**
+ * Chooses the epochs of a single worker, for its data and its optimizer. Runs without a stored plan take theirs from
+ * here whenever they start, so a change must leave those as they are.
+ *
+ * @param steps those of one epoch
+ */
 export function epochPlanOf(
   run: RunConfig,
   steps: number,
