@@ -79,7 +79,7 @@ export function onRoundSettled(ctx: StepContext, ...workers: PeerId[]): void {
   if (ready.length === 0) return assignIfDue(ctx)
   const idle = [...lead.rounds.idle, ...ready.filter((worker) => !lead.rounds.idle.includes(worker))]
   if (lead.rounds.window === null) {
-    const afterMs = windowMs(lead, ctx.state.setup.run, ctx.at)
+    const afterMs = windowMs(lead, ctx.state.setup, ctx.at)
     changeRounds(ctx, {
       window: { closesAt: ctx.at + afterMs },
       closing: lead.rounds.closing || afterMs === 0,

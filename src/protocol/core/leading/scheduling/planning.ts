@@ -19,6 +19,7 @@ import {
   shardsFor,
 } from '../../ledger/ledger.js'
 import { stepsOfSites } from '../../sites/progress.js'
+import type { PeerSetup } from '../../state.js'
 import { changeRounds, type StepContext } from '../../step-context.js'
 import { askForLoss } from '../../validation/collecting.js'
 import { timeLimitOf } from '../stop.js'
@@ -57,19 +58,22 @@ function tunedConfig(run: RunConfig, { proposed: { tuned } }: LeaderState): RunC
 /**
  * Whether a worker that began the run has not been measured yet. A user's loop is not calibrated, and its first steps are
  * slow. Without a wait, which `haveWaitedEnough` limits, the others might finish a short run before it is back.
+ * Clusters are not calibrated either, but an upper swarm begins with those that are present.
  */
-const awaitsFirstSpeeds = ({ proposed }: LeaderState, { grace }: RunConfig): boolean =>
-  grace === 'auto' &&
+const awaitsFirstSpeeds = ({ proposed }: LeaderState, { run, isUpper }: PeerSetup): boolean =>
+  run.grace === 'auto' &&
+  !isUpper &&
   proposed.window === 1 &&
   proposed.open.some(({ worker }) => speedOf(memberOf(proposed, worker)) === null)
 
 /** The length of a grace window that opens now. It is infinite if the window waits for all workers. */
-export const windowMs = (lead: LeaderState, run: RunConfig, at: number): number =>
-  pacingOf(run) === 'quotas' || awaitsFirstSpeeds(lead, run)
-    ? Number.POSITIVE_INFINITY
-    : lead.rounds.cadence === null
-      ? graceWindowMs(lead, tunedConfig(run, lead))
-      : waitMs(lead.rounds.cadence, at, run.inner.overlap)
+export function windowMs(lead: LeaderState, setup: PeerSetup, at: number): number {
+  const { run } = setup
+  if (pacingOf(run) === 'quotas' || awaitsFirstSpeeds(lead, setup)) return Number.POSITIVE_INFINITY
+  return lead.rounds.cadence === null
+    ? graceWindowMs(lead, tunedConfig(run, lead))
+    : waitMs(lead.rounds.cadence, at, run.inner.overlap)
+}
 
 /** Whether rounds of the current window are still open; null if the run's pacing does not tie rounds to windows. */
 export const isWindowAwaited = (lead: LeaderState, run: RunConfig, at: number): boolean | null =>
