@@ -90,7 +90,8 @@ for path in sys.argv[2:]:
     started.push(back)
     const records = await recordsOfAll([...heirs, back])
     const [first] = recordsOf(recordsIn(restarted), 'applied')
-    const last = recordsOf(recordsIn(led), 'applied').at(-1)!
+    // The restarted group's round began from an old version, and has that one's loss.
+    const last = recordsOf(recordsIn(led), 'applied').findLast(({ worker }) => worker === 'ddp')!
     assert.ok(first.loss > 4 && last.loss < 3.2, `from ${first.loss} to ${last.loss}`)
     const ends = recordsOf(records, 'run-finished')
     assert.equal(new Set(ends.map(({ peer, time }) => `${peer} ${time}`)).size, 1, 'one leader sums it up')
