@@ -60,6 +60,7 @@ const idealBytes: Readonly<Record<Codec['name'], number | null>> = {
   bf16: 2,
   int8: 1,
   int4: 0.5,
+  int2: 0.25,
   topk: null,
 }
 

@@ -3,6 +3,7 @@ import type { CodecName } from '../../base/codec-names.js'
 import { bf16 } from './bf16.js'
 import type { Codec } from './blocks.js'
 import { fp32 } from './fp32.js'
+import { int2 } from './int2.js'
 import { int4 } from './int4.js'
 import { int8 } from './int8.js'
 import { topk } from './topk.js'
@@ -18,11 +19,11 @@ export interface CodecChoice {
 }
 
 /** Codecs without settings. */
-export const codecs = { fp32, bf16, int8, int4 } as const
+export const codecs = { fp32, bf16, int8, int4, int2 } as const
 
 /** The codecs that a run allows for contributions, from the most exact to the most compact. */
 export function codecsOf({ codec, density }: CodecChoice): ReadonlyMap<CodecName, Codec> {
-  const all: Codec[] = [fp32, bf16, int8, int4, topk(density)]
+  const all: Codec[] = [...Object.values(codecs), topk(density)]
   return new Map(
     all.filter(({ name }) => codec === 'auto' || name === codec).map((one) => [one.name, one] as const),
   )

@@ -11,7 +11,7 @@ describe('skein bench codec', () => {
     const { code, stdout, stderr } = await skein('--parameters', '81920', '--json')
     assert.deepEqual([code, stderr], [0, ''])
     const { rows } = resultSchema('codec', codecRowSchema).parse(JSON.parse(stdout))
-    assert.equal(rows.length, 20)
+    assert.equal(rows.length, 24)
     const value = (name: string) => rows.find((row) => row.name === name)?.value
     assert.equal(value('int4 size'), 0.5 + 4 / 128)
     assert.equal(value('fp32 error'), 0)
@@ -22,7 +22,7 @@ describe('skein bench codec', () => {
   it('prints a table, and its progress while it measures', async () => {
     const { code, stdout, stderr } = await skein('--parameters', '5000')
     assert.equal(code, 0)
-    assert.match(stderr, /^measuring fp32\n(measuring \w+\n){4}$/)
+    assert.match(stderr, /^measuring fp32\n(measuring \w+\n){5}$/)
     assert.match(stdout, /^5000 parameters; medians\n\nname +value +unit +ideal +ratio$/m)
   })
 })

@@ -55,7 +55,7 @@ describe('A swarm file', () => {
     [
       'a mistyped codec',
       'run: { compression: { codec: int-8 } }',
-      /run\.compression\.codec must be one of fp32, bf16, int8, int4, topk, auto, not "int-8"/,
+      /run\.compression\.codec must be one of fp32, bf16, int8, int4, int2, topk, auto, not "int-8"/,
     ],
     [
       'a density for a codec that sends everything',

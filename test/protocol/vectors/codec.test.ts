@@ -141,7 +141,7 @@ describe('A codec', () => {
     assert.deepEqual([...codecsOf({ codec: 'int8', density: 0.1 }).keys()], ['int8'])
     assert.deepEqual(
       [...codecsOf({ codec: 'auto', density: 0.1 }).keys()],
-      ['fp32', 'bf16', 'int8', 'int4', 'topk'],
+      ['fp32', 'bf16', 'int8', 'int4', 'int2', 'topk'],
     )
   })
 })
