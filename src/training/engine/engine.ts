@@ -192,6 +192,11 @@ export interface TrainingSession {
    */
   gradient(tokens: Int32Array): Promise<Gradient>
   /**
+   * The other half of a step: clips a gradient, which may be in shared memory, and takes an optimizer step with it.
+   * Returns its norm before clipping. If that is not finite, the state does not change.
+   */
+  update(gradient: Float32Array, learningRate: number, adamw?: BatchSettings): Promise<number>
+  /**
    * Moves the parameters towards `anchor`, by this fraction of the distance. The inner state does not change.
    */
   pull(anchor: Float32Array, share: number): Promise<void>

@@ -376,6 +376,25 @@ function suite(load: () => Promise<MakeEngine>): void {
     })
   })
 
+  it('takes the same step in two halves, and no update with a gradient that is not finite', async () => {
+    const engine = await open()
+    const tokens = batchOf(config, ROWS, 0)
+    const whole = await inSession(engine, async (session) => {
+      await session.step(tokens, 1e-3)
+      return stateOf(session)
+    })
+    await inSession(engine, async (session) => {
+      const { gradient, norm } = await session.gradient(tokens)
+      const values = gradient.slice()
+      assert.ok(Number.isNaN(await session.update(values.with(0, Number.NaN), 1e-3)))
+      assert.ok(Math.abs((await session.update(values, 1e-3)) / norm - 1) < 1e-4)
+      const halves = await stateOf(session)
+      assert.equal(halves.inner.updates, 1)
+      assert.ok(relativeDistance(halves.theta, whole.theta) < 1e-5)
+      assert.ok(relativeDistance(halves.inner.m, whole.inner.m) < 1e-4)
+    })
+  })
+
   it('does not change parameters and moments if a loss is not finite, and continues afterwards', async () => {
     const engine = await open()
     const { tensors } = layoutOf(config)

@@ -14,6 +14,7 @@ export function failingAt(step: number, engine: Engine): Engine {
         : Promise.reject(new Error('the device was lost\nat 7'))
     },
     gradient: (tokens) => session.gradient(tokens),
+    update: (gradient, learningRate) => session.update(gradient, learningRate),
     pull: (anchor, share) => session.pull(anchor, share),
     read: () => session.read(),
     dispose: () => session.dispose(),

@@ -59,6 +59,7 @@ const distorted =
               return { ...metrics, loss: await distort(metrics.loss) }
             },
             gradient: (tokens) => session.gradient(tokens),
+            update: (gradient, learningRate) => session.update(gradient, learningRate),
             pull: (anchor, share) => session.pull(anchor, share),
             read: () => session.read(),
             dispose: () => session.dispose(),

@@ -2,10 +2,12 @@
 
 import type { BatchSettings } from '../../../protocol/inner/round-plan.js'
 import type { InnerState } from '../../../protocol/ports/trainer.js'
-import { biasCorrections, type InnerTensors } from '../../model/adamw.js'
+import { sumOfSquares } from '../../../protocol/vectors/vector.js'
+import { biasCorrections, type InnerTensors, type StepScalars } from '../../model/adamw.js'
 import { textOf } from '../../model/architecture.js'
 import { type Model, unpack } from '../../model/model.js'
 import type { InnerOptions } from '../../model/muon.js'
+import { update } from '../../model/step.js'
 import { tf } from '../../model/tensorflow.js'
 import {
   type Engine,
@@ -59,22 +61,45 @@ class EagerTraining implements TrainingSession {
   }
 
   async step(tokens: Int32Array, learningRate: number, adamw?: BatchSettings): Promise<StepMetrics> {
+    const { loss, norm } = this.#advance(learningRate, adamw, (inputs, options) =>
+      eagerStep(inputs, tokens, { ...this.settings, options }),
+    )
+    const metrics = { loss: await readScalar(loss), norm: await readScalar(norm) }
+    if (isFiniteStep(metrics)) this.#updates += 1
+    return metrics
+  }
+
+  async update(gradient: Float32Array, learningRate: number, adamw?: BatchSettings): Promise<number> {
+    const norm = Math.sqrt(sumOfSquares(gradient))
+    if (!Number.isFinite(norm)) return norm
+    this.#advance(learningRate, adamw, (inputs, options) =>
+      update(inputs, copyIn(gradient), tf.scalar(norm), this.settings.model, options),
+    )
+    this.#updates += 1
+    return norm
+  }
+
+  /** Replaces the state with the one that `next` computes from it, and returns all its outputs. */
+  #advance<Outputs extends InnerTensors>(
+    learningRate: number,
+    adamw: BatchSettings | undefined,
+    next: (inputs: InnerTensors & StepScalars, options: InnerOptions) => Outputs,
+  ): Outputs {
     const before = this.#state
     const options = { ...this.settings.options, ...adamw }
     const [correction1, correction2] = biasCorrections(options, this.#updates + 1)
-    const { theta, m, v, loss, norm } = tf.tidy(() => {
+    const outputs = tf.tidy(() => {
       const scalars = {
         learningRate: tf.scalar(learningRate),
         correction1: tf.scalar(correction1),
         correction2: tf.scalar(correction2),
       }
-      return { ...eagerStep({ ...before, ...scalars }, tokens, { ...this.settings, options }) }
+      return { ...next({ ...before, ...scalars }, options) } as Outputs & tf.TensorContainerObject
     })
+    const { theta, m, v } = outputs
     this.#state = { theta, m, v }
     tf.dispose([before.theta, before.m, before.v])
-    const metrics = { loss: await readScalar(loss), norm: await readScalar(norm) }
-    if (isFiniteStep(metrics)) this.#updates += 1
-    return metrics
+    return outputs
   }
 
   async gradient(tokens: Int32Array): Promise<Gradient> {

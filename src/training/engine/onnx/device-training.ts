@@ -3,6 +3,7 @@
 import type { Tensor } from 'onnxruntime-node'
 import type { BatchSettings } from '../../../protocol/inner/round-plan.js'
 import type { InnerState } from '../../../protocol/ports/trainer.js'
+import { sumOfSquares } from '../../../protocol/vectors/vector.js'
 import { biasCorrections } from '../../model/adamw.js'
 import { type Gradient, isFiniteStep, type StepMetrics, type TrainingSession } from '../engine.js'
 import { microBatches, runningMean } from '../memory/micro-batches.js'
@@ -135,6 +136,13 @@ export class DeviceTraining implements TrainingSession {
     const outputs = await program.run({ gradient }, fresh([copyOf('gradient')]))
     gradient.dispose()
     return { loss, norm, gradient: outputs[copyOf('gradient')].data as Float32Array }
+  }
+
+  async update(values: Float32Array, learningRate: number, adamw?: BatchSettings): Promise<number> {
+    const gradient = floats(this.programs.runtime, new Float32Array(values))
+    const norm = Math.sqrt(sumOfSquares(values))
+    await this.#update({ loss: 0, norm }, gradient, this.#stateAnd(learningRate, adamw))
+    return norm
   }
 
   async pull(anchor: Float32Array, share: number): Promise<void> {

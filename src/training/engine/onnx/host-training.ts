@@ -192,6 +192,13 @@ export class HostTraining implements TrainingSession {
     return { loss, norm: this.#norm(), gradient: this.buffers.read(GRADIENT) }
   }
 
+  async update(gradient: Float32Array, learningRate: number, adamw?: BatchSettings): Promise<number> {
+    this.buffers.write(GRADIENT, gradient)
+    const norm = this.#norm()
+    if (Number.isFinite(norm)) await this.#update(norm, learningRate, { ...this.options, ...adamw })
+    return norm
+  }
+
   async pull(anchor: Float32Array, share: number): Promise<void> {
     // The gradient is not needed between steps, so its buffer can hold the anchor.
     this.buffers.write(GRADIENT, anchor)

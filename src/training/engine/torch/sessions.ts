@@ -159,6 +159,13 @@ class TorchTraining extends Session implements TrainingSession {
     return { ...metrics, gradient: await this.#copy('gradient') }
   }
 
+  async update(gradient: Float32Array, rate: number, adamw?: BatchSettings): Promise<number> {
+    const settings = { ...adamw, rate, update: this.state.updates + 1 }
+    const { norm } = metricsOf(await this.#work({ do: 'update', settings }, gradient))
+    if (Number.isFinite(norm)) this.state.updates++
+    return norm
+  }
+
   async pull(anchor: Float32Array, share: number): Promise<void> {
     await this.#work({ do: 'pull', share }, anchor)
   }

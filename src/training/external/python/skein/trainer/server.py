@@ -143,6 +143,13 @@ class Server:
     def gradient(self, session: int, attachment: bytearray, rows: int, micro_batch_size: int) -> Any:
         return self.sessions[session].differentiate(rows_of(attachment, rows), micro_batch_size)
 
+    def update(self, session: int, settings: Message, file: str) -> Message:
+        own = self.sessions[session]
+        norm = torch.linalg.vector_norm(own.gradient.copy_(mapped(file))).item()
+        if math.isfinite(norm):
+            own.update(norm, settings)
+        return {"norm": norm}
+
     def pull(self, session: int, share: float, file: str) -> None:
         own = self.sessions[session]
         own.theta.lerp_(own.gradient.copy_(mapped(file)), share)

@@ -38,11 +38,15 @@ class Training:
     def step(self, tokens: Tensor, micro_batch_size: int, settings: Message) -> dict[str, float]:
         """Takes a step as in src/training/model/step.ts. If loss or gradient is not finite, nothing changes."""
         metrics = self.differentiate(tokens, micro_batch_size)
-        if not all(map(math.isfinite, metrics.values())):
-            return metrics
+        if all(map(math.isfinite, metrics.values())):
+            self.update(metrics["norm"], settings)
+        return metrics
+
+    def update(self, norm: float, settings: Message) -> None:
+        """Clips `gradient`, which has this norm, and takes an optimizer step with it."""
         o = self.model.options | settings
-        if metrics["norm"] > o["clip"]:
-            self.gradient *= o["clip"] / metrics["norm"]
+        if norm > o["clip"]:
+            self.gradient *= o["clip"] / norm
         self.m.lerp_(self.gradient, 1 - o["beta1"])
         torch._foreach_mul_(self.decayed, 1 - o["rate"] * o["weightDecay"])
         muon = self.model.muon
@@ -52,7 +56,6 @@ class Training:
             self.adamw(slice(muon["first"]), o)
             self.muon(muon, o)
             self.adamw(slice(muon["end"], None), o)
-        return metrics
 
     def adamw(self, part: slice, o: Message) -> None:
         gradient = self.gradient[part]
