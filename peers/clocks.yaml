@@ -2,6 +2,8 @@
 #   skein lab peers/clocks.yaml --corpus tinyshakespeare.txt     # about 3 minutes on 2 free cores
 name: clocks
 run:
+  # The devices stand for separate places, so each takes its own steps.
+  inner: { shareSteps: false }
   model: { kind: llama, preset: nano, width: 64, context: 64 }
   recipe: auto
   compression: { codec: int4 }

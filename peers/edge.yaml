@@ -5,7 +5,8 @@ name: edge
 run:
   model: { kind: llama, preset: nano, context: 64 } # 31k parameters
   data: { shards: 16 }
-  inner: { batch: 4 }
+  # The devices stand for separate places, so each takes its own steps.
+  inner: { batch: 4, shareSteps: false }
   compression: { codec: int4, downlink: int4 }
   startPeers: 16
   replicas: 1

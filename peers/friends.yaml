@@ -2,6 +2,8 @@
 #   skein lab peers/friends.yaml --corpus tinyshakespeare.txt     # about an hour on 2 free cores; --quick: a minute
 name: friends
 run:
+  # The devices stand for separate places, so each takes its own steps.
+  inner: { shareSteps: false }
   model: { kind: llama, preset: nano, width: 64, context: 64 }   # 75k parameters
   recipe: auto
   compression: { codec: int4 }

@@ -8,7 +8,7 @@ run:
   # The dataset is streamed. Each worker reads a shard of its own, so there should be one for each.
   data: { tokenizer: gpt2, shards: 32 }
   recipe: auto
-  compression: { codec: int4 }
+  compression: { codec: auto }
   apart: train
   stop: { tokens: 2.7e9 }
 

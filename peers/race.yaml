@@ -7,7 +7,7 @@ run:
   # These four are the settings that `skein up solo` has once a second cluster has joined.
   recipe: auto
   outer: { aggregate: true }
-  compression: { codec: int4 }
+  compression: { codec: auto }
   apart: train
   startPeers: 8
   stop: { steps: 7000 }

@@ -5,6 +5,7 @@
 name: scaling
 run:
   model: { kind: llama, preset: nano, context: 64 }
+  inner: { shareSteps: false }                      # each device stands for a cluster
   localSteps: 25
   replicas: 1
   validation: { everyVersions: 80 }

@@ -2,6 +2,8 @@
 #   skein lab peers/thin-lines.yaml --corpus tinyshakespeare.txt     # about 20 minutes on 2 free cores; --quick: one
 name: thin-lines
 run:
+  # The devices stand for separate places, so each takes its own steps.
+  inner: { shareSteps: false }
   model: { kind: llama, preset: nano, width: 64, context: 64 }   # 75k parameters
   recipe: auto
   compression: { codec: int4 }

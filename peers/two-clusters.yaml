@@ -7,7 +7,7 @@ run:
   recipe: auto
   # Each cluster sends one average per round, so a round makes two versions.
   outer: { aggregate: true }
-  compression: { codec: int4 }
+  compression: { codec: auto }
   apart: train
   startPeers: 4
   stop: { versions: 72 }

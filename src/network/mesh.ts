@@ -12,6 +12,7 @@ import type {
   Hello,
   JoinAnswer,
   Mesh,
+  StepChannel,
   Traffic,
 } from '../protocol/ports/mesh.js'
 import type { AddressSource, Attempt, PeerPath } from '../protocol/ports/paths.js'
@@ -53,6 +54,10 @@ class Libp2pMesh implements Mesh {
 
   get self(): PeerId {
     return this.network.self
+  }
+
+  get steps(): StepChannel {
+    return this.network.steps
   }
 
   addresses(): readonly string[] {

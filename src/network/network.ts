@@ -22,6 +22,7 @@ import { HELLO_PROTOCOL } from './direct/hello.js'
 import { PEERS_PROTOCOL, PeerExchange, RELAY_CANDIDATES_PROTOCOL } from './direct/peer-exchange.js'
 import { PLACEMENT_PROTOCOL, PlacementProtocol } from './direct/placement.js'
 import { BRIEF_STATUS_PROTOCOL, STATUS_PROTOCOL, StatusProtocol } from './direct/status.js'
+import { STEPS_PROTOCOL, StepsProtocol } from './direct/steps.js'
 import { messageOf } from './errors.js'
 import { type Caps, ECHO_PROTOCOL } from './flow/budget.js'
 import { Flow } from './flow/flow.js'
@@ -63,6 +64,7 @@ export class Network {
   readonly flow: Flow
   readonly topics: RunTopics
   readonly control: Control
+  readonly steps: StepsProtocol
   readonly statusProtocol: StatusProtocol
   readonly history: HistoryProtocol
   readonly placement: PlacementProtocol
@@ -120,6 +122,9 @@ export class Network {
       connectionTo,
       (from, bytes) => this.inbound.received(from, bytes),
       (from, error) => this.inbound.penalize(from, 'control message', error),
+    )
+    this.steps = new StepsProtocol(this.flow, connectionTo, (from, error) =>
+      this.inbound.penalize(from, 'gradient', error),
     )
     this.#dialBack = new DialBack((...call) => dialExactly(this.#node, ...call), meter)
     this.#duplicates = new Duplicates({
@@ -323,6 +328,7 @@ export class Network {
     await node.handle(PEERS_PROTOCOL, this.peerExchange.handle, FEW_STREAMS)
     await node.handle(RELAY_CANDIDATES_PROTOCOL, this.relayCandidates.handle, FEW_STREAMS)
     await node.handle(CONTROL_PROTOCOL, this.control.handle, FEW_STREAMS)
+    await node.handle(STEPS_PROTOCOL, this.steps.handle, { maxInboundStreams: FEW_STREAMS.maxInboundStreams })
     await node.handle(BULK_PROTOCOL, this.bulk.donor.handle, {
       maxInboundStreams: 2 * BULK_STREAMS,
       runOnLimitedConnection: true,
@@ -368,6 +374,7 @@ export class Network {
   #forget(peer: PeerId): void {
     this.#connections.forget(peer)
     this.control.forget(peer)
+    this.steps.forget(peer)
     this.flow.forget(peer)
     this.throughput.forget(peer)
     this.#reachability?.forget(peer)

@@ -25,6 +25,7 @@ import type { Dispatch, Driver, OutwardEffect } from './runtime/driver.js'
 import type { ExecutorParts } from './runtime/executor.js'
 import { vectorBytes } from './runtime/payload-check.js'
 import { Rounds } from './runtime/rounds.js'
+import { StepExchanges } from './runtime/step-exchange.js'
 import { clusterMesh } from './runtime/swarm-mesh.js'
 import { SwarmPeer } from './runtime/swarm-peer.js'
 import { UpperPeer, type UpperPeerParts } from './runtime/upper/upper-peer.js'
@@ -234,6 +235,7 @@ export class SwarmMemberships {
       ...shared,
       records: workerFiles,
       newVector: workerFiles.newVector,
+      exchanges: new StepExchanges({ mesh, world: realWorld, clip: setup.run.inner.clip }),
       run: setup.run,
       ...(hasSlowHost(setup) && { hasSlowHost: true }),
       ...((hasSlowHost(setup) || setup.splitting) && { arithmetic: simdArithmetic() }),

@@ -13,6 +13,7 @@ import { notices } from '../../protocol/swarmfile/combinations.js'
 import { type DataLayout, layoutAssignments } from '../../protocol/swarmfile/data-layout.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { bytes, count, duration, percent, several } from '../../views/format/format.js'
+import { sharingTexts } from '../../views/format/recipe-text.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { assignmentsFrom, type FromOption, fromOption, warmStartIn } from '../options/from-option.js'
@@ -96,7 +97,7 @@ const assumptions = [
   'devices are as fast as the file says, and slow down or fail only as described there',
   'the bandwidth of a link is shared by everyone who uses it; without a link in the file, transfers take no time',
   'peers join in the order of the file; the first ones hold the outer state (run.replicas), most of them near the founder unless clusters aggregate',
-  'later rounds take as long as the first ones',
+  'later rounds take as long as the first ones; above 32 peers, each takes its own steps',
   "devices train together if none waits longer for the others' updates than it trains in between",
   'shorter rounds learn more from each token, and codecs cost little loss; see the experiments for figures',
 ] as const
@@ -151,6 +152,7 @@ const idleNote = ({ isEnough }: Choice): string =>
 const factsOf = (own: Forecast): readonly (readonly [string, string])[] => [
   ['time', duration(1000 * own.seconds)],
   ['round', `${own.roundSeconds.toFixed(1)} s, ${own.meanSteps.toFixed(1)} steps`],
+  ...sharingTexts(own.teams).map((text) => ['steps', text] as const),
   ['utilisation', percent(own.utilisation)],
   ['staleness', `mean ${own.meanStaleness.toFixed(2)}, largest ${own.maxStaleness}`],
   ['bytes sent', `${bytes(own.bytes)}, between clusters ${bytes(own.interClusterBytes)}`],

@@ -2,7 +2,7 @@
 
 import { apartText, rejoinedText } from '../../views/format/apart-text.js'
 import { bytes, clean, cut, duration } from '../../views/format/format.js'
-import { recipeText } from '../../views/format/recipe-text.js'
+import { recipeText, sharingTexts } from '../../views/format/recipe-text.js'
 import { clusterTableLines } from '../../views/terminal/clusters-table.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
 import type { ClusterOverview, KnownPeer, Overview, SwarmOverview } from './overview.js'
@@ -60,6 +60,7 @@ function recipeFacts({ recipe }: Overview): string[][] {
   return [
     ['recipe', recipeText(recipe)],
     ['why', clean(recipe.reason)],
+    ...sharingTexts(recipe.teams).map((text) => ['steps', clean(text)]),
   ]
 }
 

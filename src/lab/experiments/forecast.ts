@@ -4,7 +4,7 @@
 import { hash32 } from '../../base/random.js'
 import { mean, median, sum } from '../../base/statistics.js'
 import type { RunFigures } from '../../peer/setup.js'
-import type { EventRecord } from '../../protocol/core/reports.js'
+import type { EventRecord, Tuned } from '../../protocol/core/reports.js'
 import { shardScheduleSteps } from '../../protocol/inner/learning-rate.js'
 import { shareUnit } from '../../protocol/inner/round-plan.js'
 import type { Round } from '../../protocol/ports/trainer.js'
@@ -42,6 +42,8 @@ export interface Forecast {
   readonly roundSeconds: number
   /** H: as in the file, or as its recipe chose it. */
   readonly localSteps: number
+  /** Whether the machines of each cluster share their steps, if the recipe decides that. */
+  readonly teams?: Tuned['teams']
   readonly meanSteps: number
   readonly meanStaleness: number
   readonly maxStaleness: number
@@ -61,6 +63,8 @@ export interface Forecast {
 const simulatedRounds = 16
 /** Rounds to simulate if devices fail or change. Such events are rare, so it takes more. */
 const simulatedRoundsWithChanges = 64
+/** Simulating the messages of every step would take minutes for more peers. */
+const maxPeersWithSharedSteps = 32
 /** Number of parameters in the simulation: enough to fill the blocks of every codec. */
 const dimensions = 1024
 
@@ -80,27 +84,36 @@ export async function forecast(
   // A recipe chooses its rounds by the end of the run, so it is told the real one, and is stopped early.
   const isCutOff = recipeChooses(run, 'localSteps')
   const { loss: _, ...whole } = run.stop
-  let { localSteps } = run
+  let tuned: Pick<Tuned, 'localSteps' | 'teams'> = { localSteps: run.localSteps }
   let isOver = false
   const record = (one: EventRecord) => {
     records.push(one)
-    if (one.type === 'tuned' && !isOver) localSteps = one.localSteps
-    if (isCutOff && one.type === 'applied' && one.version >= short.versions) {
+    if (one.type === 'tuned' && !isOver)
+      tuned = { localSteps: one.localSteps, ...(one.teams && { teams: one.teams }) }
+    // A single cluster that shares its steps makes one version in a round, instead of one for each machine.
+    const perVersion = one.type === 'applied' && layoutIn(file) === 'flat' ? 1 + (one.parts?.length ?? 0) : 1
+    if (
+      (isCutOff || perVersion > 1) &&
+      one.type === 'applied' &&
+      one.version * perVersion >= short.versions
+    ) {
       isOver = true
-      clock.after(0, () => 'ask' in swarm && swarm.ask(one.peer, short))
+      const stop = { ...short, versions: Math.min(short.versions, one.version) }
+      clock.after(0, () => 'ask' in swarm && swarm.ask(one.peer, stop))
     }
     faults?.heard(one)
   }
   const scale = model.layout.size / dimensions
   const task = new StandInTask(run.seed)
   const figures = { ...(data.figures ?? figuresOf(run, model)), model, realParameters: model.layout.size }
-  const shortFile = { ...file, run: { ...run, stop: isCutOff ? whole : short } }
+  const inner = file.peers.length > maxPeersWithSharedSteps ? { ...run.inner, shareSteps: false } : run.inner
+  const shortFile = { ...file, run: { ...run, inner, stop: isCutOff ? whole : short } }
   const swarm = virtualSwarm(shortFile, { figures, task, record, clock, scale })
   const faults = faultsOf(file).length === 0 ? null : new VirtualFaults(file, swarm, () => {})
   startAll(file, swarm)
   await clock.run()
   reportFinalAccounts(file, swarm, { clock, record })
-  return { ...forecastOf(records, file, figures.epochPlan), localSteps }
+  return { ...forecastOf(records, file, figures.epochPlan), ...tuned }
 }
 
 /** Stops after some rounds of each peer, or sooner if the run's own limits are reached. */

@@ -1,9 +1,10 @@
 // The virtual network as seen by one simulated process, with the interface that the runtime uses.
 
+import { chunkBytesOf } from '../../base/content.js'
 import type { Hash, PeerId } from '../../base/ids.js'
 import type { SwarmMesh } from '../../peer/runtime/swarm-mesh.js'
 import { type Manifest, type Message, mainChannel, type Topic } from '../../protocol/core/messages.js'
-import { type BulkName, hedgeMs } from '../../protocol/ports/mesh.js'
+import { type BulkName, hedgeMs, type StepChannel } from '../../protocol/ports/mesh.js'
 import type { Invariants } from './invariants/invariants.js'
 import type { VirtualNetwork } from './network.js'
 import { isTheta } from './outer-states.js'
@@ -30,6 +31,22 @@ export class VirtualMesh implements Omit<SwarmMesh, 'traffic'>, NetworkEnd {
     private readonly parts: MeshParts,
   ) {
     this.self = peer.id
+  }
+
+  hearStep: NetworkEnd['hearStep'] = () => {}
+
+  readonly steps: StepChannel = {
+    listen: (hear) => {
+      this.hearStep = hear
+    },
+    send: (to, message) => {
+      const { network, peers, processes } = this.parts
+      const receiver = peers.get(to)
+      if (receiver === undefined || !network.isConnected(this.peer, receiver)) return false
+      const deliver = processes.ifAwake(receiver, () => receiver.memory?.mesh.hearStep(this.self, message))
+      network.push(this.peer, receiver, 'values' in message ? message.values.length : 0, deliver)
+      return true
+    },
   }
 
   /** Does nothing, as simulated peers know each other's addresses. */
@@ -99,11 +116,21 @@ export class VirtualMesh implements Omit<SwarmMesh, 'traffic'>, NetworkEnd {
       if (!(held instanceof Uint8Array)) continue
       if (name.kind === 'theta' && expected !== null && !isTheta(held, expected)) continue
       const model = name.kind === 'theta' ? expected : null
-      await processes.passed(peer, network.fetchMs(donor, peer, held.byteLength, model))
+      await processes.passed(
+        peer,
+        network.fetchMs(donor, peer, this.#bytesToFetch(name, held.byteLength), model),
+      )
       return held
     }
     await processes.passed(peer, failureMs)
     throw new Error('no reachable peer has it')
+  }
+
+  /** A real peer computes version 0 from the run's seed, and downloads only the chunk of a snapshot that has the ledger. */
+  #bytesToFetch(name: BulkName, bytes: number): number {
+    const isSeeded = this.peer.memory?.driver.state.setup.run.warmStart === undefined
+    if (!isSeeded || !('version' in name) || name.version > 0) return bytes
+    return name.kind === 'theta' ? 0 : Math.min(bytes, chunkBytesOf(bytes) / this.parts.network.scale)
   }
 
   readonly fetchLarge = this.fetch.bind(this)

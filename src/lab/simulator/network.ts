@@ -70,6 +70,11 @@ export class VirtualNetwork {
     private readonly lines: LinkQueues,
   ) {}
 
+  /** The number of real bytes that a simulated byte of bulk data stands for. */
+  get scale(): number {
+    return this.lines.scale
+  }
+
   alive(): SimulatedPeer[] {
     return [...this.peers.values()].filter((peer) => peer.memory !== null)
   }
@@ -163,6 +168,14 @@ export class VirtualNetwork {
     const held = this.#held.get(direction) ?? []
     held.push(arrive)
     this.#held.set(direction, held)
+  }
+
+  /** Sends bulk data that nobody has requested. It is lost if the way is blocked. */
+  push(from: SimulatedPeer, to: SimulatedPeer, sent: number, deliver: () => void): void {
+    const bytes = sent * this.lines.scale
+    this.#count(from, to, 'bulk', bytes)
+    if (!this.#isBlocked(from, to))
+      this.clock.after(this.#delayMs(from, to) + this.#bulkMs(from, to, bytes), deliver)
   }
 
   /**

@@ -11,6 +11,7 @@ import type { Channel, Manifest, Message, Topic } from '../../protocol/core/mess
 import type { DurableState, PeerSetup } from '../../protocol/core/state.js'
 import type { SiteDataset } from '../../protocol/outer/site-shares.js'
 import type { Snapshot } from '../../protocol/outer/snapshot.js'
+import type { StepMessage } from '../../protocol/wire/shared-steps.js'
 import type { VirtualDisk } from './disk.js'
 import type { HostCosts } from './host-costs.js'
 import { Meter } from './meter.js'
@@ -49,6 +50,7 @@ export interface NetworkEnd {
   subscribes(topic: Topic): boolean
   /** Receives a contribution by gossip after a delay. */
   receive(delayMs: number, from: PeerId, manifest: Manifest, payload: Uint8Array): Promise<void>
+  hearStep(from: PeerId, message: StepMessage): void
 }
 
 /** The state of a process that is lost in a crash. */

@@ -7,6 +7,7 @@ import type { BestStore } from '../../peer/runtime/best-version.js'
 import type { EncodeRequest } from '../../peer/runtime/coding.js'
 import type { Dispatch, Driver } from '../../peer/runtime/driver.js'
 import { Rounds } from '../../peer/runtime/rounds.js'
+import { StepExchanges } from '../../peer/runtime/step-exchange.js'
 import { type ReplicaStore, SwarmPeer } from '../../peer/runtime/swarm-peer.js'
 import type { UpperPeerParts } from '../../peer/runtime/upper/upper-peer.js'
 import type { Effect, EffectOf, NewEvent, PeerEvent } from '../../protocol/core/events.js'
@@ -116,6 +117,7 @@ export const openProcess: OpenPeer = (parts, peer, setup, snapshots) => {
       ...shared,
       records: { ...records, needsInner: !hasSlowHost(setup) },
       run: setup.run,
+      exchanges: new StepExchanges({ mesh, world, clip: setup.run.inner.clip }),
       hasSlowHost: hasSlowHost(setup),
     })
     if (kept !== null) {

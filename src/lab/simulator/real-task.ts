@@ -5,6 +5,7 @@ import type { InnerState, Round, Trainer } from '../../protocol/ports/trainer.js
 import type { SimulatedTask, TrainedRound, Validation } from './task.js'
 
 export class RealTask implements SimulatedTask {
+  readonly takesHalves = true
   /** The latest operation; the engine can only do one at a time. */
   #last: Promise<unknown> = Promise.resolve()
 
@@ -28,12 +29,13 @@ export class RealTask implements SimulatedTask {
     return this.#inTurn(async () => {
       await this.trainer.restore(before ?? this.#fresh())
       const losses: number[] = []
-      const { gradient, inner, meanLoss } = await this.trainer.train({ ...round, theta }, ({ loss }) =>
-        losses.push(loss),
+      const { gradient, inner, meanLoss, targets } = await this.trainer.train(
+        { ...round, theta },
+        ({ loss }) => losses.push(loss),
       )
       // Copied, because the next round overwrites the engine's memory.
       const own = { ...inner, m: await copyOf(inner.m), v: await copyOf(inner.v) }
-      return { gradient: await copyOf(gradient), loss: meanLoss, losses, inner: own }
+      return { gradient: await copyOf(gradient), loss: meanLoss, losses, inner: own, targets }
     })
   }
 

@@ -28,6 +28,8 @@ export interface TrainedRound {
   readonly loss: number
   /** Loss of every step, if the task provides it. */
   readonly losses?: readonly number[]
+  /** The number of predictions in the batch, if the round only computes its gradient. */
+  readonly targets?: number
   /** The inner optimizer's state after the round, if the task has one. */
   readonly inner?: InnerState
 }
@@ -41,6 +43,8 @@ export type Validation = Pick<Evaluation, 'loss' | 'accuracy'>
 export interface SimulatedTask {
   /** Length of theta. */
   readonly dimensions: number
+  /** Whether it can take half a step (`Round.half`). If not, a team averages the updates of whole steps, as with SGD. */
+  readonly takesHalves?: boolean
   /** The initial parameters, which are the same for every call. */
   initial(): Float32Array
   /** Takes the local steps of a round, without modifying `theta`. Rejects if a result is not finite. */

@@ -3,12 +3,14 @@
 
 import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
+import { mean } from '../../base/statistics.js'
 import { type EncodedGradient, type EncodeRequest, encodeGradient } from '../../peer/runtime/coding.js'
 import type { UsageMeter } from '../../peer/runtime/usage.js'
 import type { World } from '../../peer/runtime/world.js'
 import { gradientsIn, type LocalRules } from '../../protocol/inner/local-step.js'
 import { batchShareOf, maxSteps, shouldContinue, truncateRound } from '../../protocol/inner/round-plan.js'
 import {
+  type AverageGradient,
   type InnerState,
   type Round,
   RoundAborted,
@@ -18,10 +20,12 @@ import {
 } from '../../protocol/ports/trainer.js'
 import { codecNamed, codecsOf } from '../../protocol/vectors/codec.js'
 import { lengthOf, wholeVector } from '../../protocol/vectors/fragments.js'
+import { subtract } from '../../protocol/vectors/vector.js'
 import { chunkLayoutOf } from '../../protocol/wire/chunks.js'
 import type { VirtualClock } from './clock.js'
 import type { HostCosts } from './host-costs.js'
 import { type Pace, stepsMs } from './pace.js'
+import { type SharedStep, type SharedStepParts, takeSharedStep } from './shared-step.js'
 import type { SimulatedTask, Validation } from './task.js'
 import { inMemory } from './task.js'
 
@@ -62,6 +66,8 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
   #sabotage: TrainerFault | null = null
   #cancel: (() => void) | null = null
   #cutShort: (() => void) | null = null
+  /** Controls the latest shared round, which may be waiting for its team instead of taking a step. */
+  #sharing = { isAborted: false, isCutShort: false }
   #closed = false
   /** Time that other work has taken from training. The next steps make up for it. */
   #owedMs = 0
@@ -93,6 +99,11 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
   }
 
   async train(planned: Round, onStep: (report: StepProgress) => void): Promise<RoundResult> {
+    if (planned.average !== undefined) {
+      const shared = this.#trainWithTeam(planned, planned.average, onStep)
+      this.#running = shared
+      return shared
+    }
     const { peer } = this
     const { clock, task, rules, sabotage } = this.parts
     const owedMs = this.#owedMs
@@ -127,6 +138,56 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
     return { gradient, inner: this.#inner, meanLoss: loss, steps, trainMs, emulatedMs: 0 }
   }
 
+  /** Takes the steps one by one, as each has to wait for the team. */
+  async #trainWithTeam(
+    round: Round,
+    exchange: AverageGradient,
+    onStep: (report: StepProgress) => void,
+  ): Promise<RoundResult> {
+    const { peer } = this
+    const { clock, task, sabotage } = this.parts
+    const control = { isAborted: false, isCutShort: false }
+    this.#sharing = control
+    const fault = sabotage(peer.name)
+    const average: AverageGradient = ({ values, norm, targets }) => {
+      if (fault === 'engine-fails') throw new Error('the engine failed')
+      if (fault === 'not-finite') values[0] = Number.NaN
+      if (fault === 'too-large') for (const i of values.keys()) values[i] *= 1_000
+      return exchange({ values, norm: fault === 'too-large' ? 1_000 * norm : norm, targets })
+    }
+    const computed: SharedStepParts['computed'] = async (result) => {
+      const value = await clock.result(result)
+      return this.#closed ? never : value
+    }
+    const start = inMemory(round.theta).slice()
+    let last: SharedStep = { theta: start, inner: this.#inner, loss: 0, isLast: false }
+    const losses: number[] = []
+    let trainMs = 0
+    while (losses.length < maxSteps(round) && !last.isLast && !(control.isCutShort && losses.length > 0)) {
+      const ms =
+        this.#owedMs +
+        this.#requestsMs(round, 1) +
+        stepsMs(peer.device, clock.now, round.plan?.batch?.cost ?? 1)
+      this.#owedMs = 0
+      await this.#passed(1, () => ms, round, losses.length === 0)
+      last = await takeSharedStep(round, losses.length, last, { task, worker: peer.id, average, computed })
+      if (control.isAborted) throw new RoundAborted()
+      trainMs += ms
+      onStep({ step: losses.push(last.loss), loss: last.loss, learningRate: 0, ms })
+    }
+    this.#sabotage = fault
+    this.#inner = last.inner ?? noInner
+    const gradient = subtract(start, last.theta)
+    return {
+      gradient,
+      inner: this.#inner,
+      meanLoss: mean(losses),
+      steps: losses.length,
+      trainMs,
+      emulatedMs: 0,
+    }
+  }
+
   /** A forward pass takes a third of a step. */
   async evaluate(theta: Float32Array, batches: number): Promise<Validation> {
     const { clock, task } = this.parts
@@ -136,10 +197,12 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
   }
 
   abort(): void {
+    this.#sharing.isAborted = true
     this.#cancel?.()
   }
 
   cutShort(): void {
+    this.#sharing.isCutShort = true
     if (this.#cancel !== null) this.#cutShort?.()
   }
 
@@ -171,10 +234,12 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
     due: number,
     msOf: (steps: number) => number,
     round: Round,
+    beginsCall = true,
   ): Promise<{ steps: number; trainMs: number }> {
     const { clock } = this.parts
     const account = round.isTrial ? null : this.peer.account
-    const beganAt = Math.max(clock.now, this.#reservedUntil) + (this.peer.device.gpu?.callMs ?? 0)
+    const beganAt =
+      Math.max(clock.now, this.#reservedUntil) + (beginsCall ? (this.peer.device.gpu?.callMs ?? 0) : 0)
     return new Promise((resolve, reject) => {
       const endAfter = (steps: number) => {
         const trainMs = msOf(steps)

@@ -70,7 +70,7 @@ export class Aggregates {
   constructor(private readonly parts: AggregateParts) {}
 
   /** Averages the parts of a team. The first part must be this peer's own. */
-  make({ parts: team }: EffectOf<'aggregate'>): void {
+  make({ parts: team, codec }: EffectOf<'aggregate'>): void {
     const { warn, dispatch } = this.parts
     const own = team[0].manifest
     const invalid: AssignmentId[] = []
@@ -80,7 +80,7 @@ export class Aggregates {
       return []
     }
     void Promise.all(team.map((part) => this.#fetchAndCheck(part, own).catch(leaveOut)))
-      .then((checked) => this.#queue.take(() => this.#average(checked.flat(), own)))
+      .then((checked) => this.#queue.take(() => this.#average(checked.flat(), own, codec)))
       .catch((error) => {
         warn(`Could not average this cluster's contributions: ${reasonOf(error)}`)
         return own
@@ -123,7 +123,7 @@ export class Aggregates {
     return { ...part, values, sketch: sketcher?.sketch() }
   }
 
-  async #average(team: readonly CheckedPart[], own: Manifest): Promise<Manifest> {
+  async #average(team: readonly CheckedPart[], own: Manifest, codec = own.codec): Promise<Manifest> {
     const {
       compression,
       format,
@@ -141,18 +141,18 @@ export class Aggregates {
       gradient: weightedMean(team),
       residual: this.#residual,
       into: this.#residualBuffers.find((vector) => vector !== this.#residual),
-      codec: own.codec,
+      codec,
       density: compression.density,
       feedback: compression.feedback,
     })
     this.#latest = { assignment: own.assignment, coded }
-    return { ...own, ...coded.chunkLayout, norm: coded.norm, parts }
+    return { ...own, ...coded.chunkLayout, codec, norm: coded.norm, parts }
   }
 }
 
 /** Summarizes a part for the manifest, including its cosine similarity with the next part if both have sketches. */
 function summarizePart({ manifest, waitedMs, sketch }: CheckedPart, next: CheckedPart): Part {
-  const { assignment, steps, norm, speed, aheadMs, busyMs, loss, bookmark } = manifest
+  const { assignment, steps, norm, speed, aheadMs, busyMs, shared, loss, bookmark } = manifest
   return {
     assignment,
     steps,
@@ -162,6 +162,7 @@ function summarizePart({ manifest, waitedMs, sketch }: CheckedPart, next: Checke
     waitedMs,
     ...(aheadMs !== undefined && { aheadMs }),
     ...(busyMs !== undefined && { busyMs }),
+    ...(shared && { shared }),
     ...(bookmark && { bookmark }),
     ...(sketch && next.sketch && { cosine: cosine(sketch, next.sketch) }),
   }

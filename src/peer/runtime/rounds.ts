@@ -30,6 +30,7 @@ import type { Dispatch } from './driver.js'
 import { Overlap, type OverlappedResult, type SliceArithmetic } from './overlap.js'
 import { Positions, type UnmergedContribution } from './positions.js'
 import { reasonOf } from './reason.js'
+import type { StepExchange, StepExchanges } from './step-exchange.js'
 import type { TimeTracker, Work } from './work.js'
 import type { World } from './world.js'
 
@@ -89,6 +90,8 @@ export interface RoundParts extends GradientEncoder {
   readonly ensureShard: (shard: number) => Promise<void>
   /** Set if the dataset is streamed. */
   readonly feed?: TokenFeed
+  /** Absent if this worker never joins a team. */
+  readonly exchanges?: StepExchanges
 }
 
 export class Rounds implements Work {
@@ -114,12 +117,19 @@ export class Rounds implements Work {
   /** Resolves once the latest result in the trainer's memory has been read; the next round overwrites it. */
   #resultRead: Promise<unknown> = Promise.resolve()
 
+  /** Set while the steps are shared with a team. With overlap, it lasts until the next round begins. */
+  #exchange: StepExchange | null = null
+
   readonly #positions: Positions
   readonly #overlap: Overlap
 
   constructor(private readonly parts: RoundParts) {
     this.#positions = new Positions(parts.world)
-    this.#overlap = new Overlap(parts.trainer, parts.time, parts.world, parts.hasSlowHost, parts.arithmetic)
+    const trainer: Pick<Trainer, 'train' | 'cutShort'> = {
+      train: (round, onStep) => parts.trainer.train(this.#exchange?.joinedBy(round) ?? round, onStep),
+      cutShort: () => parts.trainer.cutShort?.(),
+    }
+    this.#overlap = new Overlap(trainer, parts.time, parts.world, parts.hasSlowHost, parts.arithmetic)
   }
 
   /** Restores the pending contributions, the residual and the mixing state after a restart. */
@@ -142,6 +152,7 @@ export class Rounds implements Work {
     if (stream !== undefined) this.parts.feed?.begin(assignment, stream, deadlineMs * dataWaitShare)
     this.#run(this.newAttempt(), assignment, theta, without, codec).catch((error: Error) => {
       if (error instanceof RoundAborted) return
+      this.#exchange?.close()
       this.#failure = error
       this.parts.dispatch({ type: 'training-failed', assignment: assignment.id, reason: reasonOf(error) })
     })
@@ -162,6 +173,7 @@ export class Rounds implements Work {
   /** Begins a piece of work that `abort` can cancel. A running benchmark is aborted first. */
   newAttempt(): Attempt {
     if (this.#attempt.isTrial) this.abort()
+    this.#exchange?.close()
     this.parts.time.begin()
     this.#attempt = { aborted: false }
     return this.#attempt
@@ -177,6 +189,7 @@ export class Rounds implements Work {
 
   abort(): void {
     this.#attempt.aborted = true
+    this.#exchange?.close()
     void this.#overlap.discardStepsAhead()
     this.parts.trainer.abort()
   }
@@ -226,7 +239,7 @@ export class Rounds implements Work {
     const beganAt = this.parts.world.now()
     const running = await this.#start(attempt, assignment, requireTheta(assignment.base, theta), without)
     if (running === null) return
-    const result = await running.result
+    const result = { ...(await running.result), shared: this.#exchange?.end() }
     const finished = this.#queue.take(() =>
       this.#finish(attempt, assignment, running.start, result, codec, beganAt),
     )
@@ -248,14 +261,12 @@ export class Rounds implements Work {
   }
 
   /** Starts training once the shard and the trainer are ready. Returns null if the round was aborted meanwhile. */
-  async #startTrainer(
-    attempt: Attempt,
-    { id, shard, position, steps, plan, stream }: Assignment,
-    start: Start,
-  ): Promise<RunningRound | null> {
+  async #startTrainer(attempt: Attempt, assignment: Assignment, start: Start): Promise<RunningRound | null> {
+    const { id, shard, position, steps, plan, stream } = assignment
     await this.parts.ensureShard(shard)
     await this.#resultRead
     if (attempt.aborted) return null
+    this.#exchange = this.parts.exchanges?.open(assignment) ?? null
     const round = {
       theta: start.position,
       shard,
@@ -346,7 +357,7 @@ export class Rounds implements Work {
     attempt: Attempt,
     assignment: Assignment,
     start: RunningRound['start'],
-    result: OverlappedResult,
+    result: OverlappedResult & Pick<Manifest, 'shared'>,
     codec: CodecName,
     beganAt: number,
   ) {
@@ -354,7 +365,7 @@ export class Rounds implements Work {
     // An earlier contribution for the same assignment was never reported; this one replaces it.
     const before = await this.#residualWithout(this.#pending.get(id)?.residual ?? null)
     if (attempt.aborted) return
-    const { gradient, steps, meanLoss: loss, trainMs, aheadMs } = result
+    const { gradient, steps, meanLoss: loss, trainMs, aheadMs, shared } = result
     // Steps ahead modify the optimizer state, so they can start before the save only if that state is not part of it.
     const continuesEarly = this.parts.hasSlowHost && this.parts.records.needsInner === false
     const inner = continuesEarly ? null : result.inner
@@ -386,6 +397,7 @@ export class Rounds implements Work {
       norm,
       speed: (steps * 1000) / trainMs,
       ...(aheadMs !== undefined && { aheadMs }),
+      ...(shared && { shared }),
       loss,
       ...(stream && this.parts.feed && { bookmark: this.parts.feed.finish(assignment, steps) }),
       ...chunkLayout,
@@ -414,7 +426,10 @@ export class Rounds implements Work {
     this.#pending.set(id, { manifest, bytes: payload, residual: change })
     this.#failure = null
     if (!continuesEarly) this.#overlap.startStepsAhead()
-    const busyMs = Math.max(0, this.parts.world.now() - beganAt - trainMs + (aheadMs ?? 0))
+    const busyMs = Math.max(
+      0,
+      this.parts.world.now() - beganAt - trainMs + (aheadMs ?? 0) - (shared?.ms ?? 0),
+    )
     this.parts.dispatch({
       type: 'trained',
       manifest: this.parts.run.inner?.split ? { ...manifest, busyMs } : manifest,

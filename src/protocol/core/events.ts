@@ -377,8 +377,8 @@ export type Effect =
       /** Mean loss of the contributions. */
       readonly loss: number
     }
-  /** Fetch, check and average the contributions of a team. The first is this peer's own. */
-  | { readonly type: 'aggregate'; readonly parts: readonly ReadyPart[] }
+  /** Fetch, check and average the contributions of a team. The first is this peer's own, whose codec is the default. */
+  | { readonly type: 'aggregate'; readonly parts: readonly ReadyPart[]; readonly codec?: CodecName }
   /** Publish a finished contribution on the gradients topic of this peer's cluster. */
   | { readonly type: 'publish-contribution'; readonly topic: Topic; readonly manifest: Manifest }
   /** The verdict on this peer's contribution is known, so its record is no longer needed. */

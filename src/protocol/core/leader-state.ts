@@ -7,6 +7,7 @@
 import type { AssignmentId, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
 import type { Table } from '../../base/table.js'
 import type { Comparison } from '../outer/harm.js'
+import type { StepChoice } from '../recipe/shared-steps.js'
 import type { Model, UpperOffer } from './events.js'
 import type { BroadcastLink } from './ledger/broadcast.js'
 import type { SiteLoss } from './ledger/entries.js'
@@ -189,6 +190,16 @@ export interface BenchmarkState {
   readonly retry?: { readonly at: number; readonly backoffMs: number }
 }
 
+/** How the shared steps of a cluster have gone. */
+export interface SharingRecord {
+  /** By how much a step took longer than its slowest member should need, in each of the latest rounds. */
+  readonly exchangesMs: readonly number[]
+  /** The members whose gradients disagreed with the others', in each of those rounds. */
+  readonly dissenters: readonly (readonly PeerId[])[]
+  /** The latest break from sharing: why it began, with which grace window it ends, and how many windows it lasts. */
+  readonly pause?: { readonly choice: StepChoice; readonly until: number; readonly windows: number }
+}
+
 /** How long rounds and transfers take. */
 export interface TimesState {
   /** When this leader made each open assignment. Those of earlier leaders are not included. */
@@ -207,6 +218,8 @@ export interface TimesState {
    */
   readonly transfers: Table<PeerId, readonly number[]>
   readonly benchmarks: Table<PeerId, BenchmarkState>
+  /** By cluster. One that has never shared its steps under this leader has no entry. */
+  readonly sharing: Table<string, SharingRecord>
   /**
    * A cache for `timingsOf`, in member order. An element is valid as long as the ledger has the same `member` object.
    */

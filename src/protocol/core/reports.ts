@@ -9,6 +9,7 @@ import type { CorpusSummary, ValidationSize } from '../ports/corpus-summary.js'
 import type { Attempt } from '../ports/paths.js'
 import type { MemoryReport } from '../ports/trainer.js'
 import type { EpochPlan } from '../recipe/epochs.js'
+import type { TeamChoice } from '../recipe/shared-steps.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
 import type { Limits } from './ledger/entries.js'
 import type { Rejoined } from './ledger/manifest.js'
@@ -38,6 +39,8 @@ export interface Tuned {
   /** Absent if the recipe does not tune the outer optimizer. */
   readonly outer?: { readonly rate: number; readonly momentum: number; readonly bufferSize: number }
   readonly validateEvery: number
+  /** Whether the machines of each cluster share their steps, and if not, why. */
+  readonly teams?: readonly TeamChoice[]
   readonly reason: string
 }
 

@@ -263,6 +263,8 @@ export interface TeamCollection extends Team {
   readonly isClosed: boolean
   /** The norm per local step that the learning rates allow a part to have. */
   readonly allowedStepNorm: number
+  /** The codec of the average, if the leader has chosen it. */
+  readonly codec?: CodecName
 }
 
 /** The validation losses that this peer knows, and the validation that it is running. */

@@ -66,12 +66,28 @@ const OVERHEAD = {
  *
  * @param vocabulary the vocabulary size, by default that of the byte tokenizer
  */
-export function stepCost(
-  { model, adapter, inner: { method, batch } }: Pick<RunConfig, 'model' | 'adapter' | 'inner'>,
-  vocabulary = 256,
-): number {
+export function stepCost(run: TrainedBy, vocabulary = 256): number {
   // The matrices of adapters are so thin that their update takes little of a step.
-  if (method !== 'muon' || adapter !== undefined) return 1
+  if (run.inner.method !== 'muon' || run.adapter !== undefined) return 1
+  const { rows, launches, muon } = workOfStep(run, vocabulary)
+  return 1 + muon / (rows + launches)
+}
+
+/** Assumed for models that the cost model does not cover. */
+const usualFixedShare = 0.2
+
+/** Estimates the fraction of a step's time that does not shrink with the batch. */
+export function fixedShareOfStep(run: TrainedBy): number {
+  if (!supportsMuon(run.model) || run.adapter !== undefined) return usualFixedShare
+  const { rows, launches, muon } = workOfStep(run, 256)
+  const fixed = launches + (run.inner.method === 'muon' ? muon : 0)
+  return fixed / (fixed + rows)
+}
+
+type TrainedBy = Pick<RunConfig, 'model' | 'adapter' | 'inner'>
+
+/** The multiply-adds of a step: for the rows of its batch, for launching its operators, and for Muon. */
+function workOfStep({ model, inner: { batch } }: TrainedBy, vocabulary: number) {
   const sizes = sizesOf(model)
   const { width, layers, context } = sizes
   const weights = blockWeights(sizes)
@@ -81,8 +97,11 @@ export function stepCost(
   // The backward pass has two products for each one of the forward pass.
   const block = 3 * (total((rows, columns) => rows * columns) + attention) + OVERHEAD.value * width
   const token = layers * block + 3 * vocabulary * width
-  const withAdamw = batch * context * token + layers * OVERHEAD.block
-  return 1 + (layers * total(multiplyAdds) + OVERHEAD.muon) / withAdamw
+  return {
+    rows: batch * context * token,
+    launches: layers * OVERHEAD.block,
+    muon: layers * total(multiplyAdds) + OVERHEAD.muon,
+  }
 }
 
 /** Returns the sizes of a model's preset, overridden by any sizes that the model sets itself. */

@@ -90,6 +90,12 @@ export function unread(round: PlannedRound, taken: number): Interval[] {
 export const dataAt = (round: PlannedRound, step: number): Interval[] =>
   truncateIntervals(unread(round, step - 1), batchShareOf(round))
 
+/** Returns the numbers of the rows that a step reads, if a full batch has `batch` rows. Steps count from 1. */
+export const rowsAt = (round: PlannedRound, step: number, batch: number): number[] =>
+  dataAt(round, step).flatMap(({ position, steps }) =>
+    Array.from({ length: Math.round(steps * batch) }, (_, i) => Math.round(position * batch) + i),
+  )
+
 /** Returns the position in the shard at which a step reads. Steps count from 1. */
 export const positionAt = (round: PlannedRound, step: number): number =>
   round.plan === undefined ? round.position + step - 1 : unread(round, step - 1)[0].position

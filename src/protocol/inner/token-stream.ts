@@ -81,22 +81,26 @@ export class StreamedBatches {
     this.current = new Int32Array(shape.batch * (shape.context + 1))
   }
 
-  /** @param next the position of the following step, whose blocks are requested meanwhile */
-  async batchAt(shard: number, position: number, next = position): Promise<Int32Array> {
-    const { batch, context } = this.shape
+  /**
+   * Reads the rows with these numbers as one batch.
+   *
+   * @param next the rows of the following step, whose blocks are requested meanwhile
+   */
+  async read(shard: number, numbers: readonly number[], next = numbers): Promise<Int32Array> {
+    const { context } = this.shape
     const blocks = new Map<string, Promise<TokenArray>>()
-    const [rows] = [position, next].map((step) =>
-      Array.from({ length: batch }, (_, i) => {
+    const [rows] = [numbers, next].map((step) =>
+      step.map((number) => {
         const rowsPerBlock = this.stream.blockTokens / context
-        const block = Math.floor((step * batch + i) / rowsPerBlock)
+        const block = Math.floor(number / rowsPerBlock)
         const key = `${shard}/${block}`
         const tokens = blocks.get(key) ?? this.#blocks.get(key) ?? this.#request(shard, block, key)
         blocks.set(key, tokens)
-        return { tokens, block, row: (step * batch + i) % rowsPerBlock }
+        return { tokens, block, row: number % rowsPerBlock }
       }),
     )
     this.#blocks = blocks
-    const ids_BT1 = new Int32Array(batch * (context + 1))
+    const ids_BT1 = new Int32Array(rows.length * (context + 1))
     for (const [i, { tokens, block, row }] of rows.entries())
       ids_BT1.set(batchOf(await tokens, 0, 1, 1, context, row, this.seed + block), i * (context + 1))
     this.current = ids_BT1

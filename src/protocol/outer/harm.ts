@@ -85,6 +85,26 @@ export const isOpposed = (own: readonly Comparison[], { usual }: Agreement, roun
   usual > clearCosine &&
   own.every(({ cosine }) => cosine < -clearCosine)
 
+/** With shared steps, cosine similarities are judged only as means of this many steps, and only beyond this size. */
+const inSharedSteps = { steps: 8, cosine: 0.1 }
+
+/**
+ * Whether the gradients of a team's member oppose those of the others, or have nothing in common with them although the
+ * others agree. A member with an eighth of a batch still reaches about a third of their cosine.
+ *
+ * @param cosines of each member's gradients with the sum of the others'
+ */
+export function disagrees(cosines: readonly number[], member: number, steps: number): boolean {
+  const usual = median(cosines.filter((_, i) => i !== member))
+  // Near convergence the gradients cancel out, so all members oppose each other.
+  const least = usual > inSharedSteps.cosine ? usual / 10 : Math.min(4 * usual, -inSharedSteps.cosine)
+  return steps >= inSharedSteps.steps && cosines[member] < least
+}
+
+/** Whether two updates differ too much for the same gradients. In a few steps, momentum from earlier rounds dominates. */
+export const hasStrayed = (cosine: number | undefined, steps: number): boolean =>
+  cosine !== undefined && cosine < (steps >= inSharedSteps.steps ? 1 : -5) * inSharedSteps.cosine
+
 /** Workers with the same data would send the same, but then all of them would agree. */
 export const isCopy = (cosine: number, { usual }: Agreement): boolean => cosine > 0.9999 && usual < 0.9
 

@@ -5,6 +5,7 @@ import type { Hash, PeerId, RunId, Version } from '../../base/ids.js'
 import type { Address, Channel, Manifest, Message, Topic } from '../core/messages.js'
 import type { Cursor } from '../inner/token-stream.js'
 import type { LinkEnd } from '../swarmfile/link-queues.js'
+import type { StepMessage } from '../wire/shared-steps.js'
 import type { Refusal } from './admission.js'
 import type { HistoryAnswer, HistoryRequest, HistorySource } from './history.js'
 import type { AddressSource, Attempt, PeerPath } from './paths.js'
@@ -172,8 +173,20 @@ export interface MeshHandlers {
   transferring(what: string, progress: FetchProgress): void
 }
 
+/** Carries the messages of shared steps, directly from one member of the run to another. */
+export interface StepChannel {
+  /**
+   * Queues a message behind the earlier ones for this peer. Returns false if the peer is not connected.
+   *
+   * @param stale drops the message if it is still in the queue
+   */
+  send(to: PeerId, message: StepMessage, stale?: AbortSignal): boolean
+  listen(hear: (from: PeerId, message: StepMessage) => void): void
+}
+
 export interface Mesh {
   readonly self: PeerId
+  readonly steps: StepChannel
   /** This peer's multiaddrs, including its peer id. */
   addresses(): readonly string[]
   peers(): readonly PeerId[]

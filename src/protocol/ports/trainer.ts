@@ -194,7 +194,25 @@ export interface Round {
   readonly order?: number
   /** Set if only the time of the steps matters. The inner state then stays as it was. */
   readonly isTrial?: true
+  /** Set if the steps are shared with a team. It is called in each step, between the gradient and the update. */
+  readonly average?: AverageGradient
+  /**
+   * Takes only one half of the first step: it returns the unclipped gradient, or updates with a given one. Simulations
+   * need this, because one trainer computes for all members of a team.
+   */
+  readonly half?: 'gradient' | Float32Array
 }
+
+/** A machine's gradient in a shared step. */
+export interface StepGradient {
+  readonly values: Float32Array
+  readonly norm: number
+  /** The number of predictions that it is the mean of, which is its weight in the team's average. */
+  readonly targets: number
+}
+
+/** Overwrites a gradient with the team's average. Resolves to whether the round ends with this step. */
+export type AverageGradient = (gradient: StepGradient) => Promise<boolean>
 
 export interface StepProgress {
   /** 1-based within the round. */
@@ -215,7 +233,9 @@ export interface RoundResult {
   readonly inner: InnerState<Vector>
   readonly meanLoss: number
   readonly steps: number
-  /** Wall-clock time of the local steps including emulated slowdown, and the emulated part alone. */
+  /** The number of predictions in the batch, if the round only computes its gradient. */
+  readonly targets?: number
+  /** Wall-clock time of the local steps including emulated slowdown, and the emulated part alone. Waiting for a team does not count. */
   readonly trainMs: number
   readonly emulatedMs: number
 }

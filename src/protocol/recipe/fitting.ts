@@ -113,11 +113,11 @@ export function fitToLength(
 }
 
 /**
- * Turns on aggregation within clusters by default. A swarm file that lists several clusters has to opt in, because
+ * Turns on aggregation within clusters by default. A swarm file that lists several clusters has to opt in, or ask for shared steps, because
  * aggregation changes how much work a version stands for.
  */
 export const withAggregation = (run: RunConfig, listedClusters: number): RunConfig =>
-  run.recipe !== undefined && listedClusters === 1 && allows(run, 'aggregate')
+  run.recipe !== undefined && (listedClusters === 1 || run.inner.shareSteps) && allows(run, 'aggregate')
     ? withValues(run, { 'outer.aggregate': run.outer.aggregate ?? true })
     : run
 

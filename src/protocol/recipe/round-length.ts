@@ -8,6 +8,7 @@ import { isExternal } from '../swarmfile/external.js'
 import { whitensAdapters } from './choices.js'
 import { minSplitRounds } from './global-batch.js'
 import type { RunFacts } from './run-facts.js'
+import { independentWorkers } from './worker-weights.js'
 
 /**
  * The default round length. A run that ends after a number of versions never gets less, as it would then train less.
@@ -60,8 +61,8 @@ export function chooseRoundLength(facts: RunFacts): number {
   const { run, workers, pause, horizon } = facts
   const length = runLengthInSteps(horizon, defaultSteps)
   const endsByVersions = horizon?.by === 'versions'
-  const isAlone = workers.length <= 1
-  const usualFewest = isAlone ? defaultSteps : minSteps
+  const isAlone = independentWorkers(workers).length <= 1
+  const usualFewest = workers.length <= 1 ? defaultSteps : minSteps
   const byEpochs =
     pacingOf(run) === 'quotas' && !isAlone
       ? Math.min(minSteps, Math.ceil(length / minFederatedRounds))
@@ -73,16 +74,16 @@ export function chooseRoundLength(facts: RunFacts): number {
     return Math.max(shortest, roundLengthOfSingleWorker(facts, length))
   // A single worker ignores timings, so that its seed alone determines the model. An external trainer is an exception,
   // because a GPU would then spend most of its time on the exchange.
-  if (isAlone && horizon?.by !== 'time' && !isExternal(run)) return shortest
+  if (workers.length <= 1 && horizon?.by !== 'time' && !isExternal(run)) return shortest
   // The median ignores a few slow links among fast ones.
   const overhead = workers.map((one) => one.overhead).sort((a, b) => a - b)[workers.length >> 1] ?? 0
   // A busy machine causes pauses too, and must not prolong the run.
   if (endsByVersions)
     return Math.round(clamp(roundPerWait * overhead, shortest, maxGrowthByVersions * shortest))
   const wait = pause + overhead
-  // A single worker has no outer momentum, and cannot drift from others.
+  // A single worker has no outer momentum, and cannot drift from others. A team's failures last until its round ends.
   const best = isAlone
-    ? Math.sqrt(wait * length)
+    ? Math.min(Math.sqrt(wait * length), workers.length > 1 ? wait / upkeepShare : Infinity)
     : Math.min(roundPerWait * wait, Math.sqrt((wait * length) / wastedRounds))
   return Math.max(shortest, Math.floor(Math.min(best, length / minRounds)))
 }
@@ -111,7 +112,7 @@ function roundLengthWithOverlap(
     run.inner.split ? Math.min(maxSteps, length / enoughRounds) : usual,
     Math.min(
       Math.max(minSteps, upkeep / upkeepShare),
-      length / epochFactor / minSplitRounds(workers.length, whitensAdapters(run)),
+      length / epochFactor / minSplitRounds(independentWorkers(workers).length, whitensAdapters(run)),
     ),
     Math.min(longest, ...transfers),
     // A GPU keeps training during encoding and outer steps, so a round only has to outlast them.

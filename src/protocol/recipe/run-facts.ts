@@ -2,6 +2,7 @@
 
 import type { Horizon } from '../outer/horizon.js'
 import type { ModelFacts } from './plan.js'
+import type { TeamChoice } from './shared-steps.js'
 import type { WorkerMeasurement } from './worker-weights.js'
 
 /** All inputs of the recipe, including the leader's current measurements. */
@@ -9,6 +10,7 @@ export interface RunFacts extends ModelFacts {
   readonly workers: readonly WorkerMeasurement[]
   /** The number of contributions per round. By default each worker sends one. */
   readonly contributions?: number
+  readonly teams?: readonly TeamChoice[]
   /** Whether even a single worker would wait after each round, either for remote voters or for its GPU's host. */
   readonly commitsSlowly?: boolean
   /** The time between rounds that every worker loses, in steps of the fastest worker. */

@@ -2,7 +2,9 @@
 // effective number of machines. The outer step and the inner learning rate follow from that. The result goes into the
 // ledger, so replicas do not depend on measurements of their own. A value that the user has set is never changed.
 
+import type { CodecName } from '../../base/codec-names.js'
 import { sum, toTwoDigits } from '../../base/statistics.js'
+import { isPrivate } from '../swarmfile/private.js'
 import { recipeChooses, whitensAdapters } from './choices.js'
 import { decayShare } from './decay.js'
 import { epochFactorFor, minSequentialSteps, minSplitRounds } from './global-batch.js'
@@ -10,7 +12,8 @@ import { kindOf } from './kinds.js'
 import { innerRate } from './plan.js'
 import { chooseRoundLength, localStepsByEpochs, minValidations, runLengthInSteps } from './round-length.js'
 import type { RunFacts } from './run-facts.js'
-import { batchesOf, effectiveMachines, stepShares } from './worker-weights.js'
+import type { TeamChoice } from './shared-steps.js'
+import { batchesOf, effectiveMachines, independentWorkers, stepShares } from './worker-weights.js'
 
 /** The hyperparameters that are currently in force, including those that the user has set. */
 export interface Tuning {
@@ -30,10 +33,14 @@ export interface Tuning {
   readonly split?: { readonly globalBatch: number; readonly weightDecay: number }
   /** The multiplier on the automatic number of epochs, which compensates for long rounds with a split batch. */
   readonly epochFactor?: number
+  /** The codec for what crosses the network in each round, if the run leaves that to the recipe. */
+  readonly codec?: CodecName
+  /** Whether the machines of each cluster share their steps, once that is decided. */
+  readonly teams?: readonly TeamChoice[]
 }
 
 export function tuningFor(facts: RunFacts): Tuning {
-  const { run, workers, horizon, contributions = workers.length } = facts
+  const { run, workers, horizon, contributions = workers.length, teams = [] } = facts
   const localSteps = recipeChooses(run, 'localSteps') ? chooseRoundLength(facts) : run.localSteps
   const length = runLengthInSteps(horizon, localSteps)
   const machines = effectiveMachines(stepShares(workers, localSteps))
@@ -43,7 +50,8 @@ export function tuningFor(facts: RunFacts): Tuning {
   const isSplit = run.inner.split && workers.length > 1
   const epochFactor = run.inner.split ? nextEpochFactor(facts, length, localSteps) : 1
   const splitTuning = isSplit ? tuneForSplitBatch(facts, length, epochFactor) : null
-  const outer = splitTuning?.outer ?? chooseOuterStep(machines)
+  const models = effectiveMachines(stepShares(independentWorkers(workers), localSteps))
+  const outer = splitTuning?.outer ?? chooseOuterStep(models)
   return {
     bufferSize,
     ...(contributions < workers.length && { machines: workers.length }),
@@ -54,8 +62,17 @@ export function tuningFor(facts: RunFacts): Tuning {
     ...(splitTuning && { split: splitTuning.split }),
     ...(epochFactor > 1 && { epochFactor }),
     validateEvery: validateEvery(facts, bufferSize, localSteps),
+    ...(run.compression.codec === 'auto' && { codec: codecFor(facts) }),
+    ...(teams.length > 0 && { teams }),
   }
 }
+
+/**
+ * Several models learn as much from updates of two bits as from four, and a slow link then allows shorter rounds. A
+ * single model can make its rounds as long as it likes. Adapters and sites have too few rounds to send the errors later.
+ */
+const codecFor = ({ run, workers }: RunFacts): CodecName =>
+  independentWorkers(workers).length > 1 && run.adapter === undefined && !isPrivate(run) ? 'int2' : 'int4'
 
 /**
  * Returns the new multiplier on the number of epochs. It is frozen once the learning rate has begun to decay, and never
@@ -71,10 +88,8 @@ function nextEpochFactor(
   if (used >= 1) return epochFactor
   // A very short run has few rounds too, but workers do not drift apart in so few steps.
   const rounds = Math.max(minSequentialSteps, length / epochFactor) / localSteps
-  const wanted = Math.min(
-    workers.length,
-    epochFactorFor(rounds, minSplitRounds(workers.length, whitensAdapters(run))),
-  )
+  const models = independentWorkers(workers).length
+  const wanted = Math.min(models, epochFactorFor(rounds, minSplitRounds(models, whitensAdapters(run))))
   return toTwoDigits(Math.max(1, wanted, used * epochFactor))
 }
 
@@ -93,7 +108,7 @@ const maxOuterRate = 1.6
 /** Scales the settings so that workers that split a batch move about as far on the same data as a single worker. */
 function tuneForSplitBatch(facts: RunFacts, length: number, epochFactor: number) {
   const { run, workers } = facts
-  const batches = batchesOf(workers)
+  const batches = batchesOf(independentWorkers(workers))
   const globalBatch = sum(batches)
   const alone = innerRate(facts, whitensAdapters(run) ? length : length * globalBatch)
   const machines = effectiveMachines(batches)

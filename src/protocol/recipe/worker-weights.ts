@@ -13,18 +13,29 @@ export interface WorkerMeasurement {
   readonly transfer?: number
   /** Whether the worker keeps training during its transfers. */
   readonly overlaps?: boolean
-  /** The worker's share of a full batch, if workers split the batch. */
+  /** The worker's share of a full batch, if workers split the batch or share their steps. */
   readonly batch?: number
+  /** Names the team with which the worker shares its steps. Its speed is then that of the team. */
+  readonly team?: string
+}
+
+/** Counts each team that shares its steps as one worker with a larger batch, since it trains one model. */
+export function independentWorkers(workers: readonly WorkerMeasurement[]): WorkerMeasurement[] {
+  return workers.flatMap((worker) => {
+    if (worker.team === undefined) return worker
+    const team = workers.filter((one) => one.team === worker.team)
+    return team[0] === worker ? { ...worker, batch: sum(team.map(({ batch = 1 }) => batch)) } : []
+  })
 }
 
 /** A worker that could train for less than this fraction of a round gets rounds that span several deadlines. */
 export const minTrainingShare = 0.25
 
-/** Returns the fraction of `steps` that each worker completes in a round, or 0 if its link cannot keep up. */
+/** Returns the full batches that each worker reads in a round, as a fraction of `steps`, or 0 if its link cannot keep up. */
 export const stepShares = (workers: readonly WorkerMeasurement[], steps: number): number[] =>
-  workers.map(({ speed, overhead, overlaps }) => {
+  workers.map(({ speed, overhead, overlaps, batch = 1 }) => {
     const busy = 1 - overhead / steps
-    return busy < minTrainingShare ? 0 : speed * (overlaps ? 1 : busy)
+    return busy < minTrainingShare ? 0 : speed * batch * (overlaps ? 1 : busy)
   })
 
 /** Returns the number of full batches that each worker reads while the fastest worker takes one step. */

@@ -30,7 +30,10 @@ const each = <Id extends string>(ids: readonly Id[], reason: string) =>
   Object.fromEntries(ids.map((id) => [id, reason])) as Record<Id, string>
 
 const tunesAdapters = ({ recipe, adapter }: RunConfig) => recipe !== undefined && adapter !== undefined
-const untimed = each(['split', 'overlap'], 'rounds then end after a number of steps, not at a common time')
+const untimed = each(
+  ['split', 'overlap', 'sharedSteps'],
+  'rounds then end after a number of steps, not at a common time',
+)
 const unknownLayers = each(['adapters', 'muon'], 'skein knows the layers only of a gpt or llama')
 const partialStart = each(['downlink', 'compensation'], "rounds do not start from the run's newest model")
 const feedback = 'a worker needs its whole residual to continue from its own parameters'
@@ -88,7 +91,7 @@ export const features = table({
     when: ['loop'],
     refuses: {
       ...each(['adapters', 'warmStart'], 'your program loads its own model, and may use PEFT itself'),
-      ...each(['gradient', 'muon', 'pull'], 'your program has its own optimizer'),
+      ...each(['gradient', 'muon', 'pull', 'sharedSteps'], 'your program has its own optimizer'),
       ...each(['apart', 'validator'], 'skein has no data to evaluate your model on'),
       ...each(['tokens', 'epochs'], 'skein can count only the steps of your program (run.stop.steps)'),
       hierarchy: 'a group of GPUs already acts as one peer',
@@ -146,7 +149,7 @@ export const features = table({
     refuses: {
       ...partialStart,
       ...each(
-        ['apart', 'split', 'overlap', 'aggregate'],
+        ['apart', 'split', 'overlap', 'aggregate', 'sharedSteps'],
         'a contribution covers only part of the parameters',
       ),
       feedback,
@@ -179,6 +182,12 @@ export const features = table({
     isImplied: tunesAdapters,
     needs: { recipe: "only the recipe's rounds end at a common time" },
   },
+  sharedSteps: {
+    name: 'shared steps',
+    key: 'inner.shareSteps',
+    needs: { recipe: "only the recipe's leader divides a batch by speed" },
+    affects: { tabs: 'a tab takes its own steps, as it belongs to no cluster' },
+  },
   // A fine-tune without replay gives the reason in a record of its own.
   replay: { name: 'replay', key: 'inner.replay', needs: { adapters: 'it compares with their frozen base' } },
   downlink: {
@@ -192,7 +201,7 @@ export const features = table({
     key: 'inner.method',
     when: ['gradient'],
     refuses: each(
-      ['apart', 'fragments', 'ahead', 'split', 'overlap', 'pull', 'aggregate'],
+      ['apart', 'fragments', 'ahead', 'split', 'overlap', 'pull', 'aggregate', 'sharedSteps'],
       'workers take no local steps',
     ),
     disables: { probes: 'a gradient is not an update that a probe could try' },
@@ -212,7 +221,15 @@ export const features = table({
   topk: {
     key: 'compression.codec',
     when: ['topk'],
-    refuses: { aggregate: "most of a cluster's update would wait in a residual that is lost with its head" },
+    refuses: each(
+      ['aggregate', 'sharedSteps'],
+      "most of a cluster's update would wait in a residual that is lost with its head",
+    ),
+  },
+  noAggregation: {
+    key: 'outer.aggregate',
+    when: [false],
+    refuses: { sharedSteps: 'machines that share their steps send one update together' },
   },
   noValidation: {
     key: 'data.heldOut',
@@ -253,7 +270,7 @@ export const features = table({
   },
   pull: {
     key: 'inner.pull',
-    refuses: each(['split', 'overlap'], 'pulls need a fixed start and skip batches'),
+    refuses: each(['split', 'overlap', 'sharedSteps'], 'pulls need a fixed start and skip batches'),
   },
   muon: { key: 'inner.method', when: ['muon'] },
   compensation: { key: 'outer.compensation' },

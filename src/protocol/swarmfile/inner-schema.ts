@@ -49,6 +49,12 @@ export const innerSchema = z.strictObject({
     .describe(
       "Whether to overlap communication with training: a worker keeps training while its contribution is in transit, and adds the others' progress when it arrives. It needs the recipe's timed rounds, and memory for up to four more copies of the parameters. The recipe turns it on for adapters, and for models of 17M parameters or more.",
     ),
+  shareSteps: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether the machines of a cluster average their gradients in every step, and so train one model. By default the leader decides for each cluster, by the measured times of a step and of the exchange. It does so only without adapters and with `run.outer.aggregate`, which `true` implies.',
+    ),
   learningRate: positive.default(3e-3).describe('Peak learning rate of the schedule (Eq. 3).'),
   minLearningRate: z
     .number()

@@ -12,6 +12,7 @@ import { maxReturnedIntervals, maxTeam } from '../core/ledger/limits.js'
 import type { UpdateSize } from '../core/ledger/manifest.js'
 import { type RoundPlan, shareUnit } from '../inner/round-plan.js'
 import type { TunedStep } from '../outer/optimizers/delayed-nesterov.js'
+import { stepChoices } from '../recipe/shared-steps.js'
 import type { Tuning } from '../recipe/tuning.js'
 import { stopSchema } from '../swarmfile/stop-schema.js'
 import { stintsSchema } from './apart.js'
@@ -32,6 +33,7 @@ import {
   whole,
 } from './fields.js'
 import { manifestSchema } from './manifest.js'
+import { sharingSchema } from './shared-steps.js'
 import { siteDatasetSchema, siteLossesSchema } from './sites.js'
 import { bookmarkSchema, streamOrderSchema } from './stream.js'
 
@@ -71,6 +73,8 @@ const planSchema = roundPlanSchema.extend({
   share: z.number().positive(),
   /** The grace window that waits for this round; absent if the round takes longer, or the pacing has no windows. */
   window: whole.optional(),
+  /** The codec of the contribution, or of a team's average, if the recipe chooses it. */
+  codec: z.enum(codecNames).optional(),
   /** Set if the site is to validate the version that the round starts from. */
   validates: z.literal(true).optional(),
 })
@@ -86,6 +90,11 @@ export const tuningSchema = exactly<Tuning>()(
     validateEvery: index,
     split: z.strictObject({ globalBatch: rate, weightDecay: rate }).optional(),
     epochFactor: rate.min(1).optional(),
+    codec: z.enum(codecNames).optional(),
+    teams: z
+      .array(z.strictObject({ cluster: name, choice: z.enum(stepChoices) }))
+      .readonly()
+      .optional(),
   }),
 )
 
@@ -157,6 +166,8 @@ const assignmentSchema = z
     headWaitMs: z.number().nonnegative().optional(),
     /** Set for a team head. */
     team: teamSchema.optional(),
+    /** Set if the worker averages its gradients with others of its team in every step. */
+    sharing: sharingSchema.optional(),
   })
   .refine(({ steps, merge }) => (steps === 0) === (merge !== undefined), {
     path: ['steps'],

@@ -7,6 +7,7 @@ import { maxTeam } from '../core/ledger/limits.js'
 import type { Manifest } from '../core/ledger/manifest.js'
 import { apartFields, measuredSchema } from './apart.js'
 import { assignmentIdSchema, exactly, hashSchema, speed, whole } from './fields.js'
+import { sharingReportSchema } from './shared-steps.js'
 import { bookmarkSchema } from './stream.js'
 
 const round = {
@@ -16,6 +17,7 @@ const round = {
   speed,
   aheadMs: z.number().nonnegative().optional(),
   busyMs: z.number().nonnegative().optional(),
+  shared: sharingReportSchema.optional(),
   loss: z.number(),
   bookmark: bookmarkSchema.optional(),
 }

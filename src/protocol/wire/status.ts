@@ -117,7 +117,7 @@ const clusterStandingSchema = z.strictObject({
   reporting: z.boolean(),
 })
 
-const { innerRate, localSteps, outerRate, momentum, bufferSize, validateEvery } = tuningSchema.shape
+const { innerRate, localSteps, outerRate, momentum, bufferSize, validateEvery, teams } = tuningSchema.shape
 
 export const tunedSchema = exactly<Tuned>()(
   z.strictObject({
@@ -127,6 +127,7 @@ export const tunedSchema = exactly<Tuned>()(
     isTimed: z.boolean(),
     outer: z.strictObject({ rate: outerRate, momentum, bufferSize }).optional(),
     validateEvery,
+    teams,
     reason: entryText,
   }),
 )

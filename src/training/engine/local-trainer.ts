@@ -8,10 +8,10 @@ import { copyInto, copyOf, fill, sliceOf, type Vector } from '../../base/vectors
 import type { DataLoader } from '../../protocol/inner/batches.js'
 import { withDocumentMask } from '../../protocol/inner/document-mask.js'
 import { localStep } from '../../protocol/inner/local-step.js'
-import type { ReplaySample } from '../../protocol/inner/packed-row.js'
+import { flatBatch, type ReplaySample } from '../../protocol/inner/packed-row.js'
 import { createDataLoader } from '../../protocol/inner/reading.js'
 import { placeholderSample, withReplay } from '../../protocol/inner/replay.js'
-import { dataAt, maxSteps, positionAt, shouldContinue } from '../../protocol/inner/round-plan.js'
+import { dataAt, maxSteps, positionAt, rowsAt, shouldContinue } from '../../protocol/inner/round-plan.js'
 import { StreamedBatches } from '../../protocol/inner/token-stream.js'
 import { isLarge } from '../../protocol/outer/memory.js'
 import {
@@ -45,6 +45,7 @@ import { generateBatched, greedyContinuation } from './generation/batched.js'
 import { Continuation } from './generation/continuation.js'
 import { replayPool } from './generation/replay-pool.js'
 import { likeliestIn, measure } from './measuring.js'
+import { predictedOf } from './memory/micro-batches.js'
 import { Pace } from './pace.js'
 import { Prefetcher } from './prefetcher.js'
 import { Room, TrainingState } from './training-state.js'
@@ -62,6 +63,9 @@ interface StepResult {
   readonly norm?: number
   /** Only set if the round sends a gradient. */
   readonly gradient: Float32Array | null
+  readonly targets?: number
+  /** Set in a shared step: how long it waited for the team, and whether the team's round ends with it. */
+  readonly shared?: { readonly waitedMs: number; readonly isLast: boolean }
 }
 
 /** Lets the caller watch and abort a round. */
@@ -220,7 +224,7 @@ export class LocalTrainer {
   #takeSteps(round: Round, control: RoundControl, into?: Float32Array): Promise<RoundResult> {
     const begin = (engine: Engine) => this.#state.begin(engine, round.theta)
     return this.#on('the round', begin, async ({ session, finish, room, toPseudoGradient }) => {
-      let sent: Float32Array | null = null
+      let last: StepResult | undefined
       let trainMs = 0
       let emulatedMs = 0
       const losses: number[] = []
@@ -231,14 +235,17 @@ export class LocalTrainer {
         const step = ++steps
         if (control.isAborted()) throw new RoundAborted(`aborted before step ${step} of ${round.steps}`)
         const start = performance.now()
-        const { loss, learningRate, norm, gradient } = await this.#step(session, round, step, batches)
-        const ownMs = performance.now() - start
-        const sleepMs = this.#pace.sleepMs(ownMs, performance.now(), round.plan?.batch?.cost)
-        if (sleepMs > 0) await control.sleep(sleepMs)
-        const ms = performance.now() - start
+        const emulate = async () => {
+          const at = performance.now()
+          const sleepMs = this.#pace.sleepMs(at - start, at, round.plan?.batch?.cost)
+          if (sleepMs > 0) await control.sleep(sleepMs)
+          emulatedMs += performance.now() - at
+        }
+        last = await this.#step(session, round, step, batches, emulate)
+        const { loss, learningRate, norm, shared } = last
+        if (shared === undefined) await emulate()
+        const ms = performance.now() - start - (shared?.waitedMs ?? 0)
         trainMs += ms
-        emulatedMs += ms - ownMs
-        sent = gradient
         if (loss !== null) losses.push(loss)
         control.onStep({
           step,
@@ -247,11 +254,11 @@ export class LocalTrainer {
           ...(norm !== undefined && { gradientNorm: norm }),
           ms,
         })
-        if (control.isCutShort?.()) break
+        if (control.isCutShort?.() || shared?.isLast || round.half !== undefined) break
       }
       if (control.isAborted()) throw new RoundAborted('aborted after the last step')
       const gradient = into ?? room ?? new Float32Array(this.#size)
-      if (sent !== null) await copyInto(gradient, sent)
+      if (last?.gradient) await copyInto(gradient, last.gradient)
       else if (toPseudoGradient !== undefined) await toPseudoGradient(into)
       else {
         const end = await finish()
@@ -265,7 +272,13 @@ export class LocalTrainer {
           ),
         )
       }
-      return { gradient, inner: this.inner, meanLoss: mean(losses), steps, trainMs, emulatedMs }
+      const totals = { meanLoss: mean(losses), steps, trainMs, emulatedMs }
+      return {
+        gradient,
+        inner: this.inner,
+        ...totals,
+        ...(last?.targets !== undefined && { targets: last.targets }),
+      }
     })
   }
 
@@ -348,28 +361,44 @@ export class LocalTrainer {
     if (this.isClosing()) throw new RoundAborted('the trainer was closed')
   }
 
+  /** @param emulate waits as long as the emulated device needs. A shared step does so before it joins the others. */
   async #step(
     session: TrainingSession,
     round: Round,
     step: number,
     batches: Prefetcher,
+    emulate: () => Promise<void>,
   ): Promise<StepResult> {
     const given = localStep(this.setup, round, step)
     if (given.kind === 'pull') {
       await session.pull(await this.#state.whole(round.theta), given.share)
       return { loss: null, learningRate: 0, gradient: null }
     }
-    const next = positionAt(round, Math.min(step + 1, maxSteps(round)))
-    await this.#streamed?.batchAt(round.shard, positionAt(round, step), next)
+    const learningRate = given.kind === 'descent' ? given.learningRate : 0
+    const { average, half, plan } = round
+    if (half instanceof Float32Array) {
+      await session.update(half, learningRate, plan?.adamw)
+      return { loss: null, learningRate, gradient: null }
+    }
+    const rowsOf = (one: number) => rowsAt(round, Math.min(one, maxSteps(round)), this.setup.inner.batch)
+    await this.#streamed?.read(round.shard, rowsOf(step), rowsOf(step + 1))
     const tokens = batches.take(step)
-    if (given.kind === 'gradient') {
+    if (given.kind === 'gradient' || half !== undefined || average !== undefined) {
       const { gradient, ...metrics } = await session.gradient(tokens)
       requireFinite(metrics, round, step)
-      clip(gradient, metrics.norm, this.setup.inner.clip)
-      return { ...metrics, learningRate: 0, gradient }
+      if (given.kind === 'gradient') clip(gradient, metrics.norm, this.setup.inner.clip)
+      const targets = predictedOf(tokens, this.model)
+      if (average === undefined) return { ...metrics, learningRate, gradient, targets }
+      await emulate()
+      const askedAt = performance.now()
+      const isLast = await average({ values: gradient, norm: metrics.norm, targets })
+      const shared = { waitedMs: performance.now() - askedAt, isLast }
+      this.#pace.begin(performance.now())
+      const norm = await session.update(gradient, learningRate, plan?.adamw)
+      requireFinite({ ...metrics, norm }, round, step)
+      return { ...metrics, norm, learningRate, gradient: null, shared }
     }
-    const { learningRate } = given
-    const metrics = await session.step(tokens, learningRate, round.plan?.adamw, () => {
+    const metrics = await session.step(tokens, learningRate, plan?.adamw, () => {
       if (step < maxSteps(round) && this.#streamed === null) batches.prefetch(step + 1)
     })
     requireFinite(metrics, round, step)
@@ -382,10 +411,15 @@ export class LocalTrainer {
   }
 
   #batchAt(round: Round, step: number): Int32Array {
-    if (round.plan?.batch === undefined) return this.#batch(round.shard, positionAt(round, step), round.order)
     const { shards, inner, seed } = this.setup
-    if (this.#data.part === undefined) throw new Error('only batches of packed conversations can be split')
-    return this.#data.part(inner.batch, round.shard, shards, dataAt(round, step), seed).batch
+    const { shard, plan, order = seed } = round
+    if (plan?.batch !== undefined && inner.split && this.#data.part !== undefined)
+      return this.#data.part(inner.batch, shard, shards, dataAt(round, step), seed).batch
+    const [{ position, steps }] = dataAt(round, step)
+    if (this.#streamed !== null || (Number.isInteger(position) && steps === 1))
+      return this.#batch(shard, position, order)
+    const rows = rowsAt(round, step, inner.batch)
+    return flatBatch(rows.map((row) => this.#data.batch(1, shard, shards, row, order)))
   }
 
   #inference<T>(what: string, theta: Vector, work: (session: InferenceSession) => Promise<T>): Promise<T> {

@@ -1,6 +1,7 @@
 // Says what the recipe of a run chose, in terminals and browsers.
 
 import type { Tuned } from '../../protocol/core/reports.js'
+import { type StepChoice, stepChoices, type TeamChoice } from '../../protocol/recipe/shared-steps.js'
 import type { RecordOf } from '../../protocol/records.js'
 import { several } from './numbers.js'
 
@@ -20,6 +21,25 @@ export function recipeText({ method, innerRate, localSteps, isTimed, outer }: Tu
   const often = bufferSize === 1 ? '' : `, once in ${bufferSize} contributions`
   return `${inner}; outer step ${short(rate)} with momentum ${short(momentum)}${often}`
 }
+
+const separate = 'each machine takes its own steps, because'
+const choices: Readonly<Record<StepChoice, string>> = {
+  shared: 'the machines average their gradients in every step',
+  unequal: `${separate} their speeds differ too much`,
+  'short-steps': `${separate} a step is too short to exchange its gradient`,
+  'slow-network': `${separate} exchanging gradients takes too long`,
+  corrupt: `${separate} one of them seems to be faulty`,
+  'counts-versions': `${separate} the run ends after a number of versions`,
+}
+
+/** `in north and south, the machines average their gradients in every step`, for each choice that the leader has made */
+export const sharingTexts = (teams: readonly TeamChoice[] = []): string[] =>
+  stepChoices.flatMap((choice) => {
+    const clusters = teams.filter((team) => team.choice === choice).map(({ cluster }) => cluster)
+    return clusters.length === 0
+      ? []
+      : `in ${new Intl.ListFormat('en-GB').format(clusters)}, ${choices[choice]}`
+  })
 
 export function batchShareText({ share, conversations }: RecordOf<'batch-share'>): string {
   if (share === 0)

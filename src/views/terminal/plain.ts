@@ -24,7 +24,7 @@ import { JoinHints } from '../format/join-hints.js'
 import { modelFacts } from '../format/model-text.js'
 import { countsText, several } from '../format/numbers.js'
 import { isWaitNotice, preparation } from '../format/preparation.js'
-import { batchShareText, recipeText } from '../format/recipe-text.js'
+import { batchShareText, recipeText, sharingTexts } from '../format/recipe-text.js'
 import { awaitedText, siteText } from '../format/sites-text.js'
 import type { LossPoint } from '../state/loss-curve.js'
 import { progressOf, remainingMs } from '../state/progress.js'
@@ -277,7 +277,8 @@ export class PlainView implements View {
   }
 
   #recipeLine(tuned: Extract<RunRecord, { type: 'tuned' }>): string | null {
-    const text = recipeText(tuned)
+    const shared = sharingTexts(tuned.teams?.filter(({ choice }) => choice === 'shared'))
+    const text = [recipeText(tuned), ...shared].join('; ')
     if (text === this.#shownRecipe) return null
     this.#shownRecipe = text
     return `recipe: ${text} (${tuned.reason})`

@@ -33,9 +33,10 @@ describe('The feed of a streamed dataset', () => {
 
   it('makes every token a target once, in rows of random order', async () => {
     const batches = new StreamedBatches(countingFeed().feed, { batch: 3, context: 4 }, 1)
+    const rowsOf = (step: number) => [0, 1, 2].map((row) => 3 * step + row)
     const targets: number[] = []
     for (let step = 0; step < 10; step++)
-      targets.push(...(await batches.batchAt(0, step, step + 1)).filter((_, i) => i % 5 > 0))
+      targets.push(...(await batches.read(0, rowsOf(step), rowsOf(step + 1))).filter((_, i) => i % 5 > 0))
     const all = Array.from({ length: 120 }, (_, i) => i)
     assert.deepEqual(
       targets.toSorted((a, b) => a - b),

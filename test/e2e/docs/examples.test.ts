@@ -67,7 +67,7 @@ describe('The example of an outer optimizer', () => {
 describe('Ready-made swarms', () => {
   const files = readdirSync(new URL('peers/', packageRoot)).filter((name) => name.endsWith('.yaml'))
 
-  it('send 4 bits per value if they train a language model and are no experiment or storm', () => {
+  it('send at most 4 bits per value if they train a language model and are no experiment or storm', () => {
     const trained = files.flatMap((name) => {
       const text = textOf(`peers/${name}`)
       const run = /^(sweep|faults):/m.test(text) ? null : parseSwarmFile(text, name).run
@@ -76,7 +76,7 @@ describe('Ready-made swarms', () => {
     assert.deepEqual(
       trained,
       ['crowd', 'finetune', 'hierarchy', 'own-model', 'pretrain', 'race', 'solo', 'trio', 'two-clusters'].map(
-        (name) => [`${name}.yaml`, 'int4'],
+        (name) => [`${name}.yaml`, /crowd|finetune|hierarchy|own-model/.test(name) ? 'int4' : 'auto'],
       ),
     )
   })

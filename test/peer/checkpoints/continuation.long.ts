@@ -35,7 +35,7 @@ describe('Training for longer', () => {
         train: async (round, onStep) => {
           for (let at = round.position; at < round.position + round.steps; at++) {
             const batch =
-              (await streamed?.batchAt(round.shard, at)) ??
+              (await streamed?.read(round.shard, [2 * at, 2 * at + 1])) ??
               loader.batch(2, round.shard, setup.shards, at, setup.seed)
             for (const row of [batch.subarray(1, 33), batch.subarray(34)])
               read.push(...namesIn(byteTokenizer.decode(row)))

@@ -28,6 +28,7 @@ export const settings: Partial<Record<FeatureId, readonly string[]>> = {
   // In a run of unknown length, equal machines keep whole batches.
   split: ['inner.split=true', 'stop={steps: 160}'],
   overlap: ['inner.overlap=true'],
+  sharedSteps: ['inner.shareSteps=true', 'outer.aggregate=true'],
   replay: ['inner.replay=1'],
   downlink: ['compression.downlink=int8'],
   gradient: ['inner.method=gradient', 'localSteps=1'],
@@ -78,6 +79,8 @@ const signs: Partial<Record<FeatureId, (run: Evidence) => boolean>> = {
   overlap: (run) =>
     run.rounds.some(({ plan }) => plan?.ahead !== undefined) &&
     (run.has('loop') || run.parts.some(({ aheadMs = 0 }) => aheadMs > 0)),
+  sharedSteps: (run) =>
+    run.has('tabs') || run.parts.some(({ shared }) => shared !== undefined && !shared.isBroken),
   replay: ({ hasReplayed }) => hasReplayed,
   downlink: ({ rounds }) => rounds.filter(({ broadcast }) => broadcast !== undefined).length > 1,
   gradient: ({ applied }) =>

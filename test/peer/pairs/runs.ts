@@ -24,7 +24,8 @@ function canShare(pairs: readonly Features[]): boolean {
     rulesAmong(completed(run), 'disables', 'reduces').filter(({ of }) => pair.includes(of))
   const all = pairs.flat()
   // With aggregation, these need other teams, which only the toy's runs have.
-  if (all.includes('aggregate') && (all.includes('downlink') || all.includes('private'))) return false
+  const hasTeams = all.includes('aggregate') || all.includes('sharedSteps')
+  if (hasTeams && (all.includes('downlink') || all.includes('private'))) return false
   return (
     verdictOn(all) !== 'refused' &&
     pairs.every((pair) => isDeepStrictEqual(changing(pair, all), changing(pair, pair)))

@@ -29,7 +29,7 @@ export async function simulate({ run, figures, text, ...parts }: Parts, evidence
   const usual = { cluster: 'north', secondsPerStep: 1 }
   const trains = { ...usual, ...(has('private') && { siteData: { text, task } }) }
   // Only a cluster without a replica needs the downlink.
-  const isRemote = has('aggregate') && has('downlink')
+  const isRemote = has('aggregate', 'sharedSteps') && has('downlink')
   const sharesSite = has('aggregate') && has('private')
   const worker = { ...trains, role: 'worker', ...(isRemote && { cluster: 'east' }) } as const
   const devices: Device[] = [

@@ -9,9 +9,11 @@ import type { EventRecord } from '../../../protocol/core/reports.js'
 import { stepCost } from '../../../protocol/inner/muon-work.js'
 import { contributingMs, outerStepMs } from '../../../protocol/outer/round-costs.js'
 import type { EngineInfo } from '../../../protocol/ports/trainer.js'
+import { withAggregation } from '../../../protocol/recipe/fitting.js'
 import { paceChanges, secondsPerStep } from '../../../protocol/swarmfile/devices.js'
 import { type Genesis, textLengthOf } from '../../../protocol/swarmfile/genesis.js'
 import { LinkQueues } from '../../../protocol/swarmfile/link-queues.js'
+import { isPrivate } from '../../../protocol/swarmfile/private.js'
 import type { SwarmFile } from '../../../protocol/swarmfile/schema.js'
 import type { VirtualClock } from '../../simulator/clock.js'
 import { SimulatedHierarchy } from '../../simulator/hierarchy.js'
@@ -74,7 +76,8 @@ export function virtualSwarm(file: SwarmFile, virtual: VirtualSwarm): SimulatedS
     site: firstOfSite(file, virtual, at),
   }))
   const common = {
-    run,
+    // In a federated run, the key also says which simulated machines are one site.
+    run: isPrivate(run) ? run : withAggregation(run, file.clusters.length),
     devices,
     seed: run.seed,
     network: localNetwork,

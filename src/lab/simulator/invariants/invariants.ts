@@ -18,6 +18,7 @@ import type { PeerState, Replica } from '../../../protocol/core/state.js'
 import { shareUnit } from '../../../protocol/inner/round-plan.js'
 import { leastSteps } from '../../../protocol/outer/site-shares.js'
 import { type Snapshot, VersionBroken } from '../../../protocol/outer/snapshot.js'
+import { maxBatchParts } from '../../../protocol/recipe/shared-steps.js'
 import type { RunConfig } from '../../../protocol/swarmfile/run-schema.js'
 import type { VirtualDisk } from '../disk.js'
 import type { OuterSteps } from '../outer-steps.js'
@@ -55,7 +56,8 @@ export class Invariants {
     private readonly peers: ReadonlyMap<PeerId, SimulatedPeer>,
     private readonly run: RunConfig,
   ) {
-    this.work = new WorkInvariants(run.inner.split ? shareUnit : 1)
+    const mayShareSteps = run.recipe !== undefined && run.outer.aggregate
+    this.work = new WorkInvariants(run.inner.split ? shareUnit : mayShareSteps ? 1 / maxBatchParts : 1)
     this.#leaders = new LeaderInvariants(peers)
     this.#ledger = first.ledger
     this.#outer = first

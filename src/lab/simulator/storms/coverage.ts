@@ -89,6 +89,8 @@ export class Counter {
       this.count('entry', entry.kind)
       if (entry.kind === 'assign') open.add(entry.assignment.id)
       if (entry.kind === 'assign' && entry.assignment.head !== undefined) inTeams.add(entry.assignment.id)
+      if (entry.kind === 'assign' && entry.assignment.sharing !== undefined)
+        this.count('assigned', 'with shared steps')
       if (entry.kind === 'apply') for (const { assignment } of verdictsOf(entry)) open.delete(assignment)
       if (entry.kind === 'apply' && entry.parts !== undefined) this.count('applied', 'as an average')
       if (entry.kind === 'apply' && inTeams.has(entry.assignment)) this.count('applied', 'without its head')

@@ -12,11 +12,13 @@ import { changeWorker, report, type StepContext } from '../step-context.js'
 /** Chooses the codec for the round that is about to start. */
 export function codecFor(
   ctx: StepContext,
-  { steps, fragment }: Pick<Assignment, 'steps' | 'fragment'>,
+  { steps, fragment, plan, head, team }: Pick<Assignment, 'steps' | 'fragment' | 'plan' | 'head' | 'team'>,
 ): CodecName {
   const { setup, worker } = ctx.state
   const { compression } = setup.run
   if (compression.codec !== 'auto') return compression.codec
+  // A part stays in its cluster, and the team's average is quantized again.
+  if (plan?.codec !== undefined) return (head ?? team) === undefined ? plan.codec : 'int4'
   const values = valuesIn(ctx, fragment)
   const bytes = new Map(
     [...codecsOf(compression)].map(([name, codec]) => [name, codec.encodedBytes(values)] as const),

@@ -13,7 +13,7 @@ import { changeWorker, emit, report, type StepContext } from '../step-context.js
 export function tunedOf({ replica, setup: { run } }: PeerState): Tuned | null {
   if (replica?.ledger.tuned === undefined) return null
   const { tuning, reason } = replica.ledger.tuned
-  const { innerRate, localSteps, outerRate: rate, momentum, bufferSize, validateEvery } = tuning
+  const { innerRate, localSteps, outerRate: rate, momentum, bufferSize, validateEvery, teams } = tuning
   return {
     method: isLoop(run) ? 'loop' : run.inner.method,
     innerRate,
@@ -21,6 +21,7 @@ export function tunedOf({ replica, setup: { run } }: PeerState): Tuned | null {
     isTimed: pacingOf(run) === 'timed',
     ...(tunesOuter(run) && { outer: { rate, momentum, bufferSize } }),
     validateEvery,
+    ...(teams && { teams }),
     reason,
   }
 }

@@ -40,6 +40,7 @@ import {
 } from '../step-context.js'
 import { shareOfTeam } from '../teams/grouping.js'
 import { comesWithTeam, type JudgedPart, judgePart, judgeTeam, stepsProblem } from '../teams/judging.js'
+import { reviewSharedRound } from '../teams/sharing.js'
 import { laterTransferFactor } from './membership/quick-join.js'
 import { revokeIfBroken } from './membership/revoking.js'
 import { holdsLease, nameOf, propose, sendEntries } from './raft/proposals.js'
@@ -141,7 +142,9 @@ function orderContribution(ctx: StepContext, arrival: Arrival): void {
   if (finding !== 'sound')
     return (finding.isCopy ? refuseWithoutBlame : refuseRound)(ctx, from, assignment.id, finding.reason)
   const rounds = team.map(({ round }) => round)
-  compareTeammates(ctx, team)
+  // After shared steps the parts are nearly equal, which says nothing about how well the machines agree.
+  if (rounds.some(({ sharing }) => sharing !== undefined)) reviewSharedRound(ctx, team)
+  else compareTeammates(ctx, team)
   const chosen = outerStepFor(ctx, rounds, staleness)
   proposeApply(ctx, manifest, team, {
     ...(assignment.fragment !== undefined && { fragment: assignment.fragment }),
@@ -288,11 +291,11 @@ function scheduledOuterRate({ run: { inner }, scheduleSteps }: PeerSetup, round:
  */
 function measureRound(
   ctx: StepContext,
-  { assignment, steps, speed: reported, aheadMs = 0, waitedMs = 0 }: Part,
+  { assignment, steps, speed: reported, aheadMs = 0, waitedMs = 0, shared }: Part,
 ) {
   const startedAt = ctx.state.lead?.times.assignedAt.get(assignment)
   if (startedAt === undefined || steps === 0) return { speed: reported, overheadMs: null }
-  const openMs = Math.max(0, ctx.at - startedAt - waitedMs)
+  const openMs = Math.max(0, ctx.at - startedAt - waitedMs - (shared?.ms ?? 0))
   const elapsedMs = openMs + aheadMs
   // A cluster's report includes contributions collected while the previous report was in transit, so it may
   // well arrive at once.

@@ -100,6 +100,7 @@ export function becomeLeader(ctx: StepContext, { askedAt, granted }: Campaign, r
       overheadsByWorker: tableOf(),
       transfers: tableOf(),
       benchmarks: tableOf(),
+      sharing: tableOf(),
       timings: [],
     },
     sites: { requestedVersions: {}, losses: {}, lastSentTable: '' },

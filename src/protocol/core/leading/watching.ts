@@ -70,7 +70,11 @@ export function checkForHarm(ctx: StepContext, { from, manifest, sketch }: Arriv
     steps: totalSteps(one.manifest) * totalSteps(manifest),
   }))
   const own = [...(comparisons.get(from) ?? []), ...fresh].slice(-comparisonsKept)
-  const agreement = agreementOf(own, comparisonsAmongOthers(lead.watch, from), setup.parameters)
+  // Machines that have shared their steps have checked each other's gradients.
+  const isChecked = partsOf(manifest).filter(({ shared }) => shared?.agreement).length > 1
+  const agreement = isChecked
+    ? null
+    : agreementOf(own, comparisonsAmongOthers(lead.watch, from), setup.parameters)
   const original = agreement && recent.find((one) => isCopy(cosines.get(one) ?? 0, agreement))
   const finding = !canProbe(setup)
     ? warnIfOpposed(ctx, from, own, agreement)

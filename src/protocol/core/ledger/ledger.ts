@@ -378,18 +378,25 @@ export function nextIntervals(
   shard: Shard,
   steps: number,
   share = 1,
-  { own, others }: Readonly<Record<'own' | 'others', readonly Interval[]>> = { own: [], others: [] },
+  { own = [], others = [], isRepacked = true }: IntervalOptions = {},
 ): Interval[] {
   const free = freeIntervals(shard)
   const all = [
     ...subtractIntervals(own, subtractIntervals(own, free)),
     ...subtractIntervals(free, [...own, ...others]),
   ]
-  const usable = share < 1 ? all : all.flatMap(wholeBatches)
+  const usable = share < 1 || !isRepacked ? all : all.flatMap(wholeBatches)
   return truncateIntervals(
     [...usable.slice(0, -1).slice(0, maxReturnedIntervals), ...usable.slice(-1)],
     steps * share,
   )
+}
+
+interface IntervalOptions {
+  readonly own?: readonly Interval[]
+  readonly others?: readonly Interval[]
+  /** Whether parts of a batch are repacked into rows. If not, a full batch may begin at any row. */
+  readonly isRepacked?: boolean
 }
 
 function wholeBatches({ position, steps }: Interval): Interval[] {

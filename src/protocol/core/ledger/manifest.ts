@@ -4,6 +4,7 @@ import type { CodecName } from '../../../base/codec-names.js'
 import type { AssignmentId, Hash, Version } from '../../../base/ids.js'
 import type { Bookmark } from '../../inner/token-stream.js'
 import type { MergeChoice } from '../../outer/apart.js'
+import type { SharingReport } from '../../wire/shared-steps.js'
 import type { Apart } from './stints.js'
 
 /** Describes a contribution without its payload. */
@@ -27,6 +28,8 @@ export interface Manifest {
   readonly aheadMs?: number
   /** With a split batch, the time that the worker spent loading, encoding and saving. */
   readonly busyMs?: number
+  /** Set if the round's steps were shared with a team. */
+  readonly shared?: SharingReport
   /** Mean training loss over the round, in nats per token. */
   readonly loss: number
   /** Where the round ended, if the dataset is streamed. */
@@ -45,7 +48,7 @@ export interface Manifest {
 export interface Part
   extends Pick<
     Manifest,
-    'assignment' | 'steps' | 'norm' | 'speed' | 'aheadMs' | 'busyMs' | 'loss' | 'bookmark'
+    'assignment' | 'steps' | 'norm' | 'speed' | 'aheadMs' | 'busyMs' | 'shared' | 'loss' | 'bookmark'
   > {
   /** How long the part waited at the team head for the other parts. */
   readonly waitedMs?: number

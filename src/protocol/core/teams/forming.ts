@@ -15,7 +15,7 @@ import type { Assignment, TeamRound } from '../ledger/entries.js'
 import { type LedgerState, type Member, memberOf } from '../ledger/ledger.js'
 import { awaitingSite, withTeamHeadFirst } from '../sites/teams.js'
 import type { StepContext } from '../step-context.js'
-import { groupOf } from './grouping.js'
+import { groupOf, sharesSteps } from './grouping.js'
 
 /**
  * The cluster or site in which a worker can join a team now, or null. A worker that has failed or is under suspicion
@@ -27,7 +27,10 @@ function eligibleGroup(ctx: StepContext, lead: LeaderState, id: PeerId): string 
   const group = groupOf(member, lead.proposed, run)
   // The machines of a site never send their contributions separately.
   if (isPrivate(run)) return group
-  if (group === null || member.failures > 0 || isDoubted(ctx, id)) return null
+  if (group === null || member.failures > 0) return null
+  // With shared steps, a machine's cosine similarities are those of its whole cluster, or outdated.
+  const isCompared = !sharesSteps(group, lead.proposed.tuned?.tuning.teams)
+  if (isCompared ? isDoubted(ctx, id) : lead.watch.suspects.includes(id)) return null
   // A replica cannot train until it has its snapshot.
   return member.replica && id !== self.id && progressOf(ctx, id).versionsBehind === null ? null : group
 }

@@ -71,8 +71,9 @@ export function aggregateIfDue(ctx: StepContext, isOverdue = false): void {
       for (const round of awaited) if (!findReadyPart(collecting, round.assignment)) announceTo(ctx, round)
     return
   }
+  const { codec } = collecting
   changeWorker(ctx, { collecting: { ...collecting, isClosed: true } })
-  emit(ctx, { type: 'cancel-timer', name: 'team' }, { type: 'aggregate', parts })
+  emit(ctx, { type: 'cancel-timer', name: 'team' }, { type: 'aggregate', parts, ...(codec && { codec }) })
 }
 
 /** Replaces the team head's pending contribution with the team's average, and publishes that. */

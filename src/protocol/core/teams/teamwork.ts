@@ -27,6 +27,7 @@ export function joinTeam(ctx: StepContext, round: Assignment): void {
       ready: [],
       isClosed: false,
       allowedStepNorm: allowedStepNorm(round, ctx.state.setup),
+      ...(round.plan?.codec && { codec: round.plan.codec }),
     },
   })
   if (head === undefined) return

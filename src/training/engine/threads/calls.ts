@@ -41,6 +41,9 @@ export type Returned = Passed | null
 
 export type InnerOf<Values> = Omit<InnerState, 'm' | 'v'> & Readonly<Record<'m' | 'v', Values>>
 
+/** A round on its way to the thread. A function cannot be passed, so the thread sends a request for each average. */
+type PassedRound = Omit<Round, 'theta' | 'average'> & { readonly theta: Passed; readonly isShared: boolean }
+
 export type ReturnedRound = Omit<RoundResult, 'gradient' | 'inner'> & {
   readonly gradient: Returned
   readonly inner: InnerOf<Returned>
@@ -49,7 +52,7 @@ export type ReturnedRound = Omit<RoundResult, 'gradient' | 'inner'> & {
 export interface TrainingService extends Pick<LocalTrainer, 'initial' | 'calibrate' | 'releaseGpu'> {
   /** Describes the engine that was opened first. */
   info(): EngineInfo
-  train(round: Omit<Round, 'theta'> & { readonly theta: Passed }, id: number): Promise<ReturnedRound>
+  train(round: PassedRound, id: number): Promise<ReturnedRound>
   prepareReplay(id: number, given?: readonly ReplaySample[]): Promise<readonly ReplaySample[]>
   restore(inner: InnerOf<Passed>): Promise<void>
   /** Returns the optimizer state, wrapped so that its buffers are copied instead of transferred. */

@@ -16,7 +16,6 @@ import { LocalTrainer, type RoundControl } from '../local-trainer.js'
 import { spareMemory } from '../memory/available-memory.js'
 import type { EngineName } from '../names.js'
 import type { EngineChoice, Work } from '../open-engine.js'
-import { type BlockAnswer, BlockRequests } from './block-requests.js'
 import {
   CLOSING,
   type Passed,
@@ -26,6 +25,7 @@ import {
   type TrainingProgress,
   type TrainingService,
 } from './calls.js'
+import { type StepAnswer, StepRequests } from './requests.js'
 
 /**
  * Niceness of the thread. Its priority is below that of the
@@ -37,16 +37,15 @@ const TRAINING_NICENESS = 10
 const MAX_CACHE_BYTES = 2 ** 30
 
 const { setup, aborted, blockTokens } = workerData as ThreadSetup
-const blocks = new BlockRequests((notice) => post({ notice }))
+const isClosing = (): boolean => Atomics.load(aborted, 0) === CLOSING
+const requests = new StepRequests((notice) => post({ notice }), isClosing)
 
 /** Opens an engine; a parameter so that tests can use engines that fail. */
 type OpenEngine = (choice: EngineChoice, work: Work) => Promise<Engine>
 
 /** Opens the trainer and answers the calls that come from the main thread. */
 export const serveTrainer = (openEngine: OpenEngine): void =>
-  serve(parentPort, openService(openEngine), undefined, (answer) => blocks.hear(answer as BlockAnswer))
-
-const isClosing = (): boolean => Atomics.load(aborted, 0) === CLOSING
+  serve(parentPort, openService(openEngine), undefined, (answer) => requests.hear(answer as StepAnswer))
 
 const post = (message: Report): void => parentPort?.postMessage(message)
 const report = (progress: TrainingProgress[keyof TrainingProgress]): void => post({ progress })
@@ -78,7 +77,7 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
   const inUse = new EngineInUse(engine, replace, (warning, now) => {
     post({ notice: { warning, info: infoOf(now, model) } satisfies Replacement })
   })
-  const stream = blockTokens === undefined ? undefined : { blockTokens, tokensOf: blocks.tokensOf }
+  const stream = blockTokens === undefined ? undefined : { blockTokens, tokensOf: requests.tokensOf }
   const trainer = new LocalTrainer(inUse, model, { ...setup, tokens: { ...setup.tokens, stream } }, isClosing)
   const info = infoOf(engine, model)
   let gradient: Vector = new Float32Array()
@@ -91,10 +90,11 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
     initial: () => trainer.initial(),
     calibrate: (theta) => trainer.calibrate(theta),
     prepareReplay: (id, given) => trainer.prepareReplay(report, given, controlOf(id).isCutShort),
-    train: async ({ theta, ...round }, id) => {
+    train: async ({ theta, isShared, ...rest }, id) => {
       // The result overwrites theta, which nobody needs after the round.
       const into = isHandle(theta) ? undefined : theta
-      const result = await trainer.train({ ...round, theta: opened(theta) }, controlOf(id), into)
+      const round = { ...rest, theta: opened(theta), ...(isShared && { average: requests.average }) }
+      const result = await trainer.train(round, controlOf(id), into)
       gradient = result.gradient
       return { ...result, gradient: returned(gradient), inner: inner() }
     },

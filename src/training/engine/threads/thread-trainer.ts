@@ -23,7 +23,6 @@ import {
   type Trainer,
   type TrainerSetup,
 } from '../../../protocol/ports/trainer.js'
-import { answerTo, type BlockAnswer, type BlockRequest } from './block-requests.js'
 import {
   CLOSING,
   type InnerOf,
@@ -35,6 +34,7 @@ import {
   type TrainingProgress,
   type TrainingService,
 } from './calls.js'
+import { answerTo, type StepAnswer, type StepRequest } from './requests.js'
 
 /** The thread's program. */
 const program = new URL('./thread.js', import.meta.url)
@@ -69,6 +69,8 @@ class ThreadTrainer implements ModelTrainer {
   /** The parameters at the start of the current round, which its result then overwrites. */
   readonly #theta = new SharedMemory()
   #rounds = 0
+  /** That of the round which the thread is taking. */
+  #average: Round['average']
   /** The id of the latest round, until it is answered. */
   #running: number | null = null
   /** Resolves once the thread has answered the latest round and no longer uses its memory. */
@@ -81,8 +83,12 @@ class ThreadTrainer implements ModelTrainer {
       blockTokens: stream?.blockTokens,
       aborted: this.#aborted,
     }
-    const onNotice = async (notice: Replacement | BlockRequest) => {
-      if ('block' in notice) return this.#thread.notify(await answerTo(notice, stream!))
+    const onNotice = async (notice: Replacement | StepRequest) => {
+      if ('id' in notice) {
+        const result =
+          'block' in notice ? stream!.tokensOf(notice.shard, notice.block) : this.#average!(notice.gradient)
+        return this.#thread.notify(await answerTo(notice, result))
+      }
       this.info = notice.info
       warn(notice.warning)
     }
@@ -110,16 +116,21 @@ class ThreadTrainer implements ModelTrainer {
     return this.#thread.callInTurn('prepareReplay', async () => [id, given], onShare)
   }
 
-  async train({ theta, ...round }: Round, onStep: (report: StepProgress) => void): Promise<RoundResult> {
+  async train(
+    { theta, average, ...rest }: Round,
+    onStep: (report: StepProgress) => void,
+  ): Promise<RoundResult> {
     if (this.#running !== null && !this.#isAborted(this.#running) && !this.#thread.hasEnded)
       throw new Error('a round is already running: abort it or wait for it')
     const id = ++this.#rounds
+    const round = { ...rest, isShared: average !== undefined }
     const earlier = this.#over
     const answer = whileKept(theta, () =>
       this.#thread.callInTurn(
         'train',
         async (transfer) => {
           await earlier
+          this.#average = average
           return [
             { ...round, theta: await (isHandle(theta) ? passed(theta, transfer) : this.#theta.of(theta)) },
             id,
@@ -232,7 +243,7 @@ class ThreadTrainer implements ModelTrainer {
   #stop(what: number): void {
     Atomics.store(this.#aborted, 0, what)
     Atomics.notify(this.#aborted, 0)
-    this.#thread.notify(null satisfies BlockAnswer)
+    this.#thread.notify(null satisfies StepAnswer)
   }
 }
 

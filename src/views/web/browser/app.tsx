@@ -1,7 +1,7 @@
 // Layout of the page: results first, and the protocol folded away.
 
 import { useState } from 'preact/hooks'
-import { recipeText } from '../../format/recipe-text.js'
+import { recipeText, sharingTexts } from '../../format/recipe-text.js'
 import { compared } from '../../state/answers.js'
 import { knowsRounds } from '../../state/swarm-state.js'
 import { Answers, Drift } from './answers.js'
@@ -106,6 +106,9 @@ function Protocol({ history, standings }: Feed) {
         <Part title="Recipe">
           <p>{recipeText(tuned)}</p>
           <p>Why: {tuned.reason}</p>
+          {sharingTexts(tuned.teams).map((text) => (
+            <p key={text}>Steps: {text}</p>
+          ))}
         </Part>
       )}
       <Part title="Peers">

@@ -45,6 +45,7 @@ import type { UpdateSize } from '../../ledger/manifest.js'
 import type { PeerState } from '../../state.js'
 import { changeRounds, changeTimes, emit, type StepContext, warn } from '../../step-context.js'
 import { awaitingTeam, servedByReplica, teamRoundOf, teamsAmong, teamWaitMs } from '../../teams/forming.js'
+import { planSharedRound } from '../../teams/sharing.js'
 import { delegateOf } from '../../validation/delegating.js'
 import { mayPropose, propose } from '../raft/proposals.js'
 import { isWindingUp, stopIfDue } from '../stop.js'
@@ -284,7 +285,10 @@ export function assignIfDue(ctx: StepContext): void {
   const waiting = idle.filter((worker) => held.includes(worker))
   const workers = idle.filter((worker) => !waiting.includes(worker))
   if (waiting.length > 0 && workers.length === 0) return closeWindow(ctx)
-  const teams = teamsAmong(ctx, split, workers)
+  changeTimes(ctx, { timings: timingsOf(lead) })
+  // Tuning waits for pending link benchmarks, so that a link that only seemed slow does not lengthen all rounds.
+  if (undecided.length === 0) tuneIfDue(ctx)
+  const teams = teamsAmong(ctx, ctx.state.lead ?? split, workers)
   const served = teams.flatMap((team) => servedByReplica(split.proposed, team))
   if (
     !prepareBroadcast(
@@ -293,9 +297,6 @@ export function assignIfDue(ctx: StepContext): void {
     )
   )
     return
-  changeTimes(ctx, { timings: timingsOf(lead) })
-  // Tuning waits for pending link benchmarks, so that a link that only seemed slow does not lengthen all rounds.
-  if (undecided.length === 0) tuneIfDue(ctx)
   const conditions = beginRounds(ctx, ctx.state.lead ?? lead, workers)
   const rests = (worker: PeerId) =>
     conditions.stepsByMachine !== undefined && !conditions.stepsByMachine.get(worker)
@@ -358,7 +359,7 @@ function assignTeam(ctx: StepContext, workers: readonly PeerId[], conditions: Ro
   const [head, ...others] = workers
   if (lead === null || head === undefined) return
   if (others.length === 0) return void assign(ctx, head, null, conditions)
-  const together = { ...conditions, team: workers }
+  const together = { ...conditions, team: workers, shared: planSharedRound(lead, setup, workers) }
   const waitMs = teamWaitMs(lead, setup.run, workers, conditions)
   const { replica, addresses } = memberOf(lead.proposed, head)
   const asMember = (round: Assignment): Assignment => ({

@@ -55,19 +55,20 @@ export function prepareBroadcast(ctx: StepContext, workers: readonly PeerId[]): 
 
 /**
  * Whether late rounds of this window may start from the window's broadcast, although there is a newer version. In a
- * crowd, some worker is always joining or late, and every worker would have to fetch each additional delta.
+ * crowd or on slow links, some worker is always joining or late, and every worker would have to fetch each additional delta.
  */
 function canReuseBroadcast({ proposed, broadcast }: LeaderState, setup: PeerSetup, window: number): boolean {
   // The older theta may be gone. Delay compensation needs it, and a broadcast without a delta is that theta itself.
   const isIndependentOfTheta = !setup.run.outer.compensation && broadcast.chain.at(-1)?.delta != null
-  return isIndependentOfTheta && broadcast.madeFor?.window === window && isCrowd(proposed, setup)
+  const savesDeltas = isCrowd(proposed, setup) || proposed.tuned?.tuning.codec === 'int2'
+  return isIndependentOfTheta && broadcast.madeFor?.window === window && savesDeltas
 }
 
 /** How many of the latest entries are searched for the codecs that the workers use. */
 const entriesConsidered = 256
 
 /**
- * Chooses the downlink codec. With `auto`, it follows the strongest compression that a plain worker uses for uploads.
+ * Chooses the downlink codec. With `auto`, it is the recipe's, or the strongest compression that a plain worker uses for uploads.
  */
 function codecFor({ proposed }: LeaderState, { log }: Replica, { run, isUpper }: PeerSetup): CodecName {
   const given = isUpper ? 'fp32' : downlinkOf(run)
@@ -76,6 +77,7 @@ function codecFor({ proposed }: LeaderState, { log }: Replica, { run, isUpper }:
   // Top-k suits a single worker's update, but theta combines the updates of all workers, so its change is dense.
   const dense = (name: CodecName) => (name === 'topk' ? 'int4' : name)
   if (codec !== 'auto') return dense(codec)
+  if (proposed.tuned?.tuning.codec !== undefined) return proposed.tuned.tuning.codec
   const latest = new Map<PeerId, CodecName>()
   for (const entry of log.slice(-entriesConsidered))
     if (entry.kind === 'apply' && !memberOf(proposed, entry.worker).replica)

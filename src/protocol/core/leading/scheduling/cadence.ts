@@ -50,9 +50,10 @@ export function planTimedRound(
   at: number,
   overlaps = false,
   head = worker,
+  sharedStepMs?: number,
 ) {
   const fastest = fastestOf(lead.proposed) ?? (1000 * steps) / everyMs
-  const stepMsOf = (id: PeerId) => 1000 / (speedOf(memberOf(lead.proposed, id)) ?? fastest)
+  const stepMsOf = (id: PeerId) => sharedStepMs ?? 1000 / (speedOf(memberOf(lead.proposed, id)) ?? fastest)
   const msUntilDue = (id: PeerId) => dueAt - at - medianOverheadMs(lead, id)
   const stepMs = stepMsOf(worker)
   const minTrainingMs = Math.max(

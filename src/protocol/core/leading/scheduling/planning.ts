@@ -21,6 +21,7 @@ import {
 import { stepsOfSites } from '../../sites/progress.js'
 import type { PeerSetup } from '../../state.js'
 import { changeRounds, type StepContext } from '../../step-context.js'
+import type { SharedRound } from '../../teams/sharing.js'
 import { askForLoss } from '../../validation/collecting.js'
 import { timeLimitOf } from '../stop.js'
 import { hasOpenRoundInWindow, planTimedRound, runningCadence, waitMs } from './cadence.js'
@@ -45,6 +46,8 @@ export interface RoundConditions extends Pace {
   readonly stepsByMachine?: ReadonlyMap<PeerId, number>
   /** The members of the team, with the team head first, if the rounds belong to one. */
   readonly team?: readonly PeerId[]
+  /** Set if some or all of that team share their steps. */
+  readonly shared?: SharedRound
   /** The run's position in its learning rate schedule; null without a recipe. */
   readonly schedule: ScheduleState | null
 }
@@ -151,7 +154,7 @@ export function planRound(
   worker: PeerId,
   shardIndex: number,
   conditions: RoundConditions,
-): Pick<Assignment, 'position' | 'steps' | 'plan'> {
+): Pick<Assignment, 'position' | 'steps' | 'plan' | 'sharing'> {
   const { run } = ctx.state.setup
   const { proposed } = lead
   const { cadence } = lead.rounds
@@ -163,10 +166,22 @@ export function planRound(
   if (schedule === null) return nextInterval(shard, fixedSteps)
   // A single worker takes a fixed number of steps, so that a seed gives the same model regardless of timing.
   const isAlone = presentWorkers(proposed).length === 1 && timeLimitOf(ctx) === null
+  const { team, stepsByMachine } = conditions
+  const shared = conditions.shared?.batches.has(worker) ? conditions.shared : undefined
+  // Machines that share their steps need the same learning rates, so all of them get the timing of the team head.
+  const timedBy = shared && team ? memberOf(proposed, team[0]) : member
   const timed =
     cadence === null || isAlone
       ? null
-      : planTimedRound(cadence, lead, worker, ctx.at, member.ahead !== undefined, conditions.team?.[0])
+      : planTimedRound(
+          cadence,
+          lead,
+          timedBy.id,
+          ctx.at,
+          timedBy.ahead !== undefined,
+          team?.[0],
+          shared?.stepMs,
+        )
   const limit = recipeChooses(run, 'localSteps') ? Number.POSITIVE_INFINITY : localSteps
   const expected = timed?.steps ?? (pacingOf(run) === 'timed' ? localSteps : fixedSteps)
   const maxSteps = timed === null ? expected : Math.min(limit, Math.ceil(dataReserveFactor * expected))
@@ -179,31 +194,39 @@ export function planRound(
         .filter((one) => one !== member)
         .flatMap(overlapIntervals)
     : []
-  const batchShare = member.batch?.share ?? 1
+  const batch = shared?.batches.get(worker) ?? member.batch
+  const batchShare = batch?.share ?? 1
   const intervals = nextIntervals(shard, maxSteps + ahead, batchShare, {
     own: overlapIntervals(member),
     others,
+    isRepacked: run.inner.split === true,
   })
-  const { split } = schedule.tuning
+  const { split, codec } = schedule.tuning
   const openRounds = openAssignmentsOf(proposed, worker).length
-  const { team, stepsByMachine } = conditions
   const stride =
     team && stepsByMachine ? parallelStepFactor(team.map((id) => stepsByMachine.get(id) ?? 0)) : 1
   const span = timed?.span ?? localSteps
   return {
     position: intervals[0].position,
     steps,
+    ...(shared && { sharing: shared.sharingFor(worker) }),
     plan: {
       intervals,
       rates: ratesFor(ctx.state.setup, proposed, schedule, span, openRounds, text, stride),
       ...(isLoop(run) && progressFor(schedule, span, openRounds)),
       share: steps / localSteps,
-      ...(batchShare < 1 && { batch: member.batch }),
-      ...(split && { adamw: { ...betasFor(run, batchShare), weightDecay: split.weightDecay } }),
+      ...(batchShare < 1 && { batch }),
+      ...(split && {
+        adamw: {
+          ...(shared ? { beta2: run.inner.beta2 } : betasFor(run, batchShare)),
+          weightDecay: split.weightDecay,
+        },
+      }),
       ...(stride > 1 &&
         recipeChooses(run, 'inner.beta1') && {
           adamw: { beta1: run.inner.beta1 ** stride, beta2: run.inner.beta2 },
         }),
+      ...(codec && { codec }),
       ...(ahead > 0 && { ahead }),
       ...(timed !== null && { forMs: timed.forMs }),
       ...(hasWindows(pacingOf(run)) && (timed?.isDue ?? true) && { window }),

@@ -8,16 +8,22 @@ import { effectiveMachines, stepShares } from '../../../recipe/worker-weights.js
 import { isLoop } from '../../../swarmfile/external.js'
 
 export const hasSameWorkers = (a: Tuning, b: Tuning): boolean =>
-  a.bufferSize === b.bufferSize && a.machines === b.machines
+  a.bufferSize === b.bufferSize && a.machines === b.machines && sharingIn(a) === sharingIn(b)
+
+const sharingIn = ({ teams = [] }: Tuning): string =>
+  JSON.stringify(teams.map(({ cluster, choice }) => [cluster, choice === 'shared']))
 
 /**
  * Whether two tunings differ enough to replace one with the other. Measurements are noisy, so without these thresholds
  * every round would add a ledger entry.
  */
 export function differSignificantly(a: Tuning, b: Tuning): boolean {
-  const differsBy = (key: Exclude<keyof Tuning, 'split' | 'epochFactor' | 'machines'>, factor: number) =>
-    a[key] > b[key] * factor || b[key] > a[key] * factor
+  const differsBy = (
+    key: Exclude<keyof Tuning, 'split' | 'epochFactor' | 'machines' | 'teams' | 'codec'>,
+    factor: number,
+  ) => a[key] > b[key] * factor || b[key] > a[key] * factor
   return (
+    a.codec !== b.codec ||
     differsBy('localSteps', 1.3) ||
     differsBy('innerRate', 1.2) ||
     differsBy('validateEvery', 2) ||

@@ -41,6 +41,7 @@ import { sitesProgress, tokensPerStepIn } from '../../sites/progress.js'
 import type { PeerSetup } from '../../state.js'
 import { changeRounds, changeTimes, type StepContext } from '../../step-context.js'
 import { shareOfTeam, teammatesIn } from '../../teams/grouping.js'
+import { chooseSharing, usualTeams } from '../../teams/sharing.js'
 import { propose } from '../raft/proposals.js'
 import { currentEpochPlan, currentStopRule, timeLimitOf } from '../stop.js'
 import { fastestOf, minOverheadMs, speedOf, timingsOf, typicalTransferMs } from './round-times.js'
@@ -52,12 +53,14 @@ export function tuneIfDue(ctx: StepContext): void {
   if (lead === null || setup.run.recipe === undefined) return
   const { realParameters = setup.parameters } = setup
   const speed = limitingSpeed(lead, setup)
-  const workers = measureWorkers(lead, setup)
-  const contributions = contributionsPerRound(workers, lead, setup)
+  const teams = chooseSharing(ctx, lead)
+  const workers = measureWorkers(lead, setup, [], teams)
+  const contributions = contributionsPerRound(workers, lead, setup, teams)
   const facts = {
     ...setup,
     workers,
     contributions,
+    teams,
     commitsSlowly: commitsSlowly(lead.proposed, setup),
     hasSlowHost: hasSlowHost(setup),
     pause: msToSteps(minOverheadMs(lead), speed),
@@ -86,7 +89,8 @@ const contributionsPerRound = (
   { length }: readonly WorkerMeasurement[],
   { proposed }: LeaderState,
   { run }: PeerSetup,
-): number => Math.max(1, pacingOf(run) === 'quotas' ? length : length - teammatesIn(proposed, run))
+  teams?: Tuning['teams'],
+): number => Math.max(1, pacingOf(run) === 'quotas' ? length : length - teammatesIn(proposed, run, teams))
 
 const epochFactorOf = (ctx: StepContext, { proposed }: LeaderState): number | undefined =>
   currentStopRule(ctx).epochs === 'auto' ? (proposed.tuned?.tuning.epochFactor ?? 1) : undefined
@@ -97,6 +101,7 @@ const maxHoldWindows = 100
  * With a split batch, unsuitable learning rates and momentum are kept for at most this share of the run, which may have
  * only two dozen rounds. They depend on the workers' shares. The first shares are often uneven, because a
  * founder is measured while it validates and serves the joiner; settings chosen for them are too timid afterwards.
+ * The same limit holds for rounds that are too long, since the downloads of joiners make the first ones look slow.
  */
 const maxHoldShareOfRun = 1 / 20
 
@@ -110,8 +115,11 @@ function shouldRetune({ tuned, window }: LedgerState, tuning: Tuning, horizon: H
   if (tuned.tuning.epochFactor !== undefined && 2 * tuning.localSteps < tuned.tuning.localSteps) return true
   const rounds = runLengthInSteps(horizon, tuned.tuning.localSteps) / tuned.tuning.localSteps
   const { innerRate, outerRate, momentum } = tuning
-  const isUrgent =
-    tuning.split && differSignificantly(tuned.tuning, { ...tuned.tuning, innerRate, outerRate, momentum })
+  const isUrgent = differSignificantly(tuned.tuning, {
+    ...tuned.tuning,
+    ...(tuning.split && { innerRate, outerRate, momentum }),
+    localSteps: Math.min(tuned.tuning.localSteps, tuning.localSteps),
+  })
   const limit = isUrgent ? Math.floor(maxHoldShareOfRun * rounds) : maxHoldWindows
   const hold = Math.min(maxHoldWindows, limit, tuned.window - tuned.since)
   return window - tuned.window >= hold && differSignificantly(tuned.tuning, tuning)
@@ -125,6 +133,7 @@ function measureWorkers(
   lead: LeaderState,
   setup: PeerSetup,
   except: readonly PeerId[] = [],
+  teams = lead.proposed.tuned?.tuning.teams,
 ): WorkerMeasurement[] {
   const { run } = setup
   const pacing = pacingOf(run)
@@ -142,6 +151,12 @@ function measureWorkers(
   const maxSpeedShare = pacing === 'timed' && recipeChooses(run, 'localSteps') ? Number.POSITIVE_INFINITY : 1
   // With a split batch, the other workers have taken over the share of a worker that keeps failing.
   const delivering = run.inner.split ? workers.filter(({ member }) => !keepsFailing(member)) : workers
+  const sharing = usualTeams(lead, setup, teams)
+  const inTeam = ({ member: { id } }: Timing): Partial<WorkerMeasurement> => {
+    const team = sharing.get(id)
+    if (team === undefined) return {}
+    return { team: team.name, speed: 1 / msToSteps(team.stepMs, fastest), batch: team.batches.get(id)?.share }
+  }
   return (delivering.length > 0 ? delivering : workers).map((timing) => ({
     speed: run.dylu ? Math.min(maxSpeedShare, speedShare(timing, fastest)) : 1,
     overhead: pacing === 'timed' ? msToSteps((timing.overheadMs ?? usualMs) - pauseMs, fastest) : 0,
@@ -150,6 +165,7 @@ function measureWorkers(
       : undefined,
     overlaps: run.inner.overlap,
     batch: run.inner.split ? timing.member.batch?.share : undefined,
+    ...inTeam(timing),
   }))
 }
 
@@ -357,7 +373,9 @@ export function outerStepFor(
   const shares = stepShares(workers, localSteps)
   const inRound = sum(
     rounds.map(({ plan: { share, batch } = plan }) =>
-      tuning.split ? weightByTokens(share, batch?.share ?? 1, workers) : weightOf(share, shares),
+      tuning.split
+        ? weightByTokens(share, batch?.share ?? 1, workers)
+        : weightOf(share * (batch?.share ?? 1), shares),
     ),
   )
   // Workers that cannot meet a window's deadline are not in its total weight, so together they count as one worker.

@@ -1,0 +1,83 @@
+// Shared steps: the machines of a team send each other their gradients, over one long-lived stream per peer and direction.
+import type { Connection, Stream } from '@libp2p/interface'
+import * as lengthPrefixed from 'it-length-prefixed'
+import { type PeerId, peerId } from '../../base/ids.js'
+import { SerialQueue } from '../../base/serial-queue.js'
+import type { StepChannel } from '../../protocol/ports/mesh.js'
+import { decode, encode } from '../../protocol/wire/codec.js'
+import {
+  STEP_MESSAGE_CAP_BYTES,
+  type StepMessage,
+  stepMessageSchema,
+} from '../../protocol/wire/shared-steps.js'
+import { asError } from '../errors.js'
+import type { Flow } from '../flow/flow.js'
+import { source, waitForRoom } from '../flow/streams.js'
+
+export const STEPS_PROTOCOL = '/skein/steps/1'
+
+/** The sender bounds the queue: it holds the messages of one step, and those of a step that was given up are dropped. */
+interface Outbox {
+  readonly queue: SerialQueue
+  stream?: Stream
+}
+
+export class StepsProtocol implements StepChannel {
+  readonly #outboxes = new Map<PeerId, Outbox>()
+  #hear: (from: PeerId, message: StepMessage) => void = () => {}
+
+  constructor(
+    private readonly flow: Pick<Flow, 'meter' | 'budget'>,
+    private readonly connectionTo: (peer: PeerId) => Connection | undefined,
+    private readonly malformed: (from: PeerId, error: unknown) => void,
+  ) {}
+
+  listen(hear: (from: PeerId, message: StepMessage) => void): void {
+    this.#hear = hear
+  }
+
+  send(to: PeerId, message: StepMessage, stale?: AbortSignal): boolean {
+    const connection = this.connectionTo(to)
+    if (connection === undefined) return false
+    const outbox = this.#outboxes.get(to) ?? { queue: new SerialQueue() }
+    this.#outboxes.set(to, outbox)
+    const write = async () => {
+      if (stale?.aborted) return
+      if (outbox.stream?.writeStatus !== 'writable')
+        outbox.stream = this.flow.meter.attach(await connection.newStream(STEPS_PROTOCOL), to, 'bulk')
+      await this.flow.budget.waitForRoom(to)
+      outbox.stream.send(lengthPrefixed.encode.single(encode(message)))
+      await waitForRoom(outbox.stream)
+    }
+    // The team notices a lost message by its deadline, and the next one opens a new stream.
+    outbox.queue.take(write).catch(() => {})
+    return true
+  }
+
+  forget(peer: PeerId): void {
+    this.#outboxes.get(peer)?.stream?.abort(new Error('the peer disconnected'))
+    this.#outboxes.delete(peer)
+  }
+
+  readonly handle = async (stream: Stream, connection: Connection): Promise<void> => {
+    const { meter, budget } = this.flow
+    const from = peerId(connection.remotePeer.toString())
+    meter.attach(stream, from, 'bulk')
+    try {
+      for await (const frame of lengthPrefixed.decode(source(stream), {
+        maxDataLength: STEP_MESSAGE_CAP_BYTES,
+      })) {
+        this.#hear(from, decode(frame.subarray(), stepMessageSchema, STEP_MESSAGE_CAP_BYTES))
+        // Nobody has requested this data, so a download limit is kept by reading more slowly.
+        budget.asked(frame.byteLength)
+        if (budget.requestDelayMs > 0)
+          await new Promise((resolve) => setTimeout(resolve, budget.requestDelayMs))
+      }
+      await stream.close()
+    } catch (error) {
+      // A broken stream is not the peer's fault, but invalid data is.
+      if (stream.status === 'open') this.malformed(from, error)
+      stream.abort(asError(error))
+    }
+  }
+}

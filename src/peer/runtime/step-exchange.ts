@@ -1,0 +1,287 @@
+// Averages the gradients of a team in every step of a round, so that its machines train one model.
+//
+// The gradient is cut into pieces, and each member averages its share of them: it gets those pieces from all the others,
+// and sends their mean back (reduce-scatter and all-gather). So a machine transfers under twice the gradient in each
+// direction, however large the team is. All members get the same bits, and therefore make the same update.
+//
+// Nothing here is needed for the round to succeed. If a member is late or gone, the exchange ends for everybody. Each
+// finishes the round with its own gradients, and the team head averages the results, as it does in any round.
+
+import type { AssignmentId, PeerId } from '../../base/ids.js'
+import { mean } from '../../base/statistics.js'
+import type { Assignment } from '../../protocol/core/ledger/entries.js'
+import { shouldContinue } from '../../protocol/inner/round-plan.js'
+import type { Mesh } from '../../protocol/ports/mesh.js'
+import type { AverageGradient, Round, StepGradient } from '../../protocol/ports/trainer.js'
+import { bf16 } from '../../protocol/vectors/bf16.js'
+import {
+  agreementAmong,
+  fitsNorm,
+  type GradientPiece,
+  meanOf,
+  normLimit,
+} from '../../protocol/vectors/mean-gradient.js'
+import {
+  maxPieceValues,
+  type Sharing,
+  type SharingReport,
+  type StepMessage,
+} from '../../protocol/wire/shared-steps.js'
+import type { World } from './world.js'
+
+export interface ExchangeParts {
+  readonly mesh: Pick<Mesh, 'self' | 'steps' | 'call'>
+  readonly world: Pick<World, 'now' | 'later' | 'yieldToEventLoop'>
+  /** The norm to which the optimizer clips a gradient. */
+  readonly clip: number
+}
+
+type Signal = Extract<StepMessage, { type: 'ready' | 'leave' }>
+type Piece = Exclude<StepMessage, Signal>
+
+/** Opens the exchange of each round, and routes messages to it. */
+export class StepExchanges {
+  /** The latest signal of each peer, as it may arrive before this peer has begun the round. */
+  readonly #signals = new Map<PeerId, Signal>()
+  #current: StepExchange | null = null
+
+  constructor(private readonly parts: ExchangeParts) {
+    parts.mesh.steps.listen((from, message) => {
+      if (!('values' in message)) this.#signals.set(from, message)
+      this.#current?.hear(from, message)
+    })
+  }
+
+  /** Returns null if the round's steps are not shared. */
+  open(round: Assignment): StepExchange | null {
+    this.#current?.close()
+    this.#current = round.sharing === undefined ? null : new StepExchange(round, round.sharing, this.parts)
+    for (const [from, signal] of this.#signals) this.#current?.hear(from, signal)
+    return this.#current
+  }
+}
+
+export class StepExchange {
+  readonly #team: AssignmentId
+  readonly #members: readonly PeerId[]
+  readonly #others: readonly PeerId[]
+  readonly #beganAt: number
+  readonly #ready = new Set<PeerId>()
+  /** The pieces of this step and the next that have arrived, by `keyOf`. */
+  readonly #inbox = new Map<string, Piece>()
+  /** Drops the messages that are still queued when the exchange breaks. */
+  readonly #broken = new AbortController()
+  readonly #waiting: (() => void)[] = []
+  #parameters = 0
+  /** The current step, the number of complete exchanges, and the last step in which everybody takes part. */
+  #step = 0
+  #done = 0
+  #lastStep = Number.POSITIVE_INFINITY
+  #hasLeft = false
+  /** Whether the round is over. With overlap, the team goes on sharing the steps ahead. */
+  #hasEnded = false
+  readonly #observed = { steps: 0, ms: 0, corrupt: new Set<number>(), cosines: [] as number[][] }
+
+  constructor(
+    private readonly round: Assignment,
+    private readonly sharing: Sharing,
+    private readonly parts: ExchangeParts,
+  ) {
+    this.#team = sharing.team
+    this.#members = sharing.members.map(({ id }) => id)
+    this.#others = this.#members.filter((id) => id !== parts.mesh.self)
+    this.#beganAt = parts.world.now()
+    for (const { id, addresses } of sharing.members)
+      if (addresses !== undefined) parts.mesh.call(id, addresses)
+  }
+
+  /** Makes a trainer's round share its steps. The team then decides when the time is up, instead of the trainer. */
+  joinedBy({ plan, ...round }: Round): Round {
+    return { ...round, plan: plan && { ...plan, forMs: undefined }, average: this.#average }
+  }
+
+  readonly #average: AverageGradient = async (gradient) => {
+    const { world } = this.parts
+    this.#parameters = gradient.values.length
+    if (++this.#step === 1) await this.#within(this.sharing.startMs, () => this.#gather())
+    const askedAt = world.now()
+    const usualMs = this.#observed.ms / Math.max(1, this.#observed.steps)
+    // Members decide before the exchange whether their time is up, so that all of them stop after the same step.
+    let isLast = !this.#hasEnded && !shouldContinue(this.round, this.#step, askedAt + usualMs - this.#beganAt)
+    if (this.#isOn) {
+      await this.#within(this.sharing.waitMs, async () => {
+        const [, heard] = await Promise.all([this.#scatter(gradient, isLast), this.#reduce(gradient)])
+        await this.#collect(gradient.values, heard.limit)
+        isLast ||= heard.isLast
+      })
+      this.#observed.steps++
+      this.#observed.ms += world.now() - askedAt
+    }
+    if (this.#isOn) this.#done = this.#step
+    else this.#break()
+    return isLast && !this.#hasEnded
+  }
+
+  /** Marks the end of the round, and returns what the leader should know about it. */
+  end(): SharingReport {
+    this.#hasEnded = true
+    if (this.round.plan?.ahead === undefined) this.close()
+    const { steps, ms, corrupt, cosines } = this.#observed
+    const agreement = this.#members.map((_, i) => mean(cosines.map((ofStep) => ofStep[i])))
+    return {
+      steps,
+      ms,
+      ...(this.#done < this.#step && { isBroken: true }),
+      ...(corrupt.size > 0 && { corrupt: [...corrupt] }),
+      ...(cosines.length > 0 && { agreement }),
+    }
+  }
+
+  /** Tells the others not to wait for this machine any more. They still get what they need for the complete steps. */
+  close(): void {
+    if (this.#hasLeft) return
+    this.#hasLeft = true
+    this.#inbox.clear()
+    for (const id of this.#others)
+      this.parts.mesh.steps.send(id, { type: 'leave', team: this.#team, step: this.#done })
+    this.#wake()
+  }
+
+  hear(from: PeerId, message: StepMessage): void {
+    if (this.#hasLeft || message.team !== this.#team || !this.#others.includes(from)) return
+    if (message.type === 'ready') this.#ready.add(from)
+    else if (message.type === 'leave') this.#lastStep = Math.min(this.#lastStep, message.step)
+    else if (this.#expects(from, message)) this.#inbox.set(keyOf(message, from), message)
+    this.#wake()
+  }
+
+  /** Whether the exchange of the current step can still succeed. */
+  get #isOn(): boolean {
+    return !this.#hasLeft && this.#step <= this.#lastStep
+  }
+
+  #break(): void {
+    this.#broken.abort()
+    this.close()
+  }
+
+  /** Limits the inbox to what two steps need. */
+  #expects(from: PeerId, { type, step, piece, values }: Piece): boolean {
+    const { start, end, owner } = this.#pieceAt(piece)
+    return (
+      (step === this.#done + 1 || step === this.#done + 2) &&
+      piece < this.#pieces &&
+      owner === (type === 'mean' ? from : this.parts.mesh.self) &&
+      values.length === bf16.encodedBytes(end - start)
+    )
+  }
+
+  /** Every member has the same number of pieces, and at least one, so it hears from everybody in each step. */
+  get #pieces(): number {
+    const { length } = this.#members
+    return length * Math.ceil(this.#parameters / length / maxPieceValues)
+  }
+
+  #pieceAt(piece: number) {
+    const [start, end] = [piece, piece + 1].map((at) => Math.floor((at * this.#parameters) / this.#pieces))
+    return { start, end, owner: this.#members[piece % this.#members.length] }
+  }
+
+  /** The pieces that other members average. */
+  get #theirs() {
+    const all = Array.from({ length: this.#pieces }, (_, piece) => ({ piece, ...this.#pieceAt(piece) }))
+    return all.filter(({ owner }) => owner !== this.parts.mesh.self)
+  }
+
+  /** Waits until everybody has a first gradient. Members begin at different times, which says nothing about the network. */
+  async #gather(): Promise<void> {
+    if (this.#isOn) for (const id of this.#others) this.#send(id, { type: 'ready', team: this.#team })
+    await this.#until(() => this.#ready.size === this.#others.length)
+  }
+
+  /** Sends the other members the pieces that they average. */
+  async #scatter({ values, norm, targets }: StepGradient, isLast: boolean): Promise<void> {
+    const [team, step] = [this.#team, this.#step]
+    for (const [i, { piece, start, end, owner }] of this.#theirs.entries()) {
+      if (i > 0 && i % this.#others.length === 0) await this.parts.world.yieldToEventLoop()
+      if (!this.#isOn) return
+      const bytes = bf16.encode(values.subarray(start, end))
+      this.#send(owner, { type: 'gradient', team, step, piece, values: bytes, norm, targets, isLast })
+    }
+  }
+
+  /** Replaces the pieces that the other members have averaged. @param limit the largest plausible norm */
+  async #collect(values: Float32Array, limit: number): Promise<void> {
+    for (const { piece, start, end, owner } of this.#theirs) {
+      const got = await this.#take({ type: 'mean', step: this.#step, piece }, owner)
+      if (got === null) return
+      const average = bf16.decode(got.values, end - start)
+      if (fitsNorm(average, limit)) values.set(average, start)
+      else this.#observed.corrupt.add(this.#members.indexOf(owner))
+    }
+  }
+
+  /** Averages this member's pieces, and sends them to the others. Returns the largest plausible norm, and whether anybody's time is up. */
+  async #reduce(own: StepGradient): Promise<{ limit: number; isLast: boolean }> {
+    const { mesh, clip } = this.parts
+    const [team, step, place] = [this.#team, this.#step, this.#members.indexOf(mesh.self)]
+    const heard = { limit: 0, isLast: false }
+    for (let piece = place; piece < this.#pieces; piece += this.#members.length) {
+      const { start, end } = this.#pieceAt(piece)
+      const pieces: GradientPiece[] = []
+      for (const id of this.#members) {
+        const got = id === mesh.self ? undefined : await this.#take({ type: 'gradient', step, piece }, id)
+        if (got === null) return heard
+        heard.isLast ||= got?.isLast === true
+        pieces.push({
+          ...(got ?? own),
+          values: got ? bf16.decode(got.values, end - start) : own.values.subarray(start, end),
+        })
+      }
+      heard.limit = normLimit(pieces, clip)
+      const sound = pieces.filter(({ values, norm }, i) => {
+        const isSound = norm <= heard.limit && fitsNorm(values, norm)
+        if (!isSound) this.#observed.corrupt.add(i)
+        return isSound
+      })
+      if (piece === place && sound.length === pieces.length)
+        this.#observed.cosines.push(agreementAmong(pieces))
+      const values = bf16.encode(meanOf(sound, end - start))
+      for (const id of this.#others) this.#send(id, { type: 'mean', team, step, piece, values })
+      own.values.set(bf16.decode(values, end - start), start)
+    }
+    return heard
+  }
+
+  #send(to: PeerId, message: StepMessage): void {
+    if (!this.parts.mesh.steps.send(to, message, this.#broken.signal)) this.#break()
+  }
+
+  /** Waits for a piece. Returns null if the exchange ends first. */
+  async #take<Type extends Piece['type']>(
+    name: PieceName<Type>,
+    from: PeerId,
+  ): Promise<Extract<Piece, { type: Type }> | null> {
+    const key = keyOf(name, from)
+    await this.#until(() => this.#inbox.has(key))
+    const piece = this.#inbox.get(key)
+    this.#inbox.delete(key)
+    return this.#isOn ? (piece as Extract<Piece, { type: Type }>) : null
+  }
+
+  async #until(isMet: () => boolean): Promise<void> {
+    while (this.#isOn && !isMet()) await new Promise<void>((resolve) => this.#waiting.push(resolve))
+  }
+
+  #wake(): void {
+    for (const resolve of this.#waiting.splice(0)) resolve()
+  }
+
+  #within<Result>(ms: number, work: () => Promise<Result>): Promise<Result> {
+    return work().finally(this.parts.world.later(ms, () => this.#break()))
+  }
+}
+
+type PieceName<Type = Piece['type']> = Pick<Piece, 'step' | 'piece'> & { readonly type: Type }
+
+const keyOf = ({ type, step, piece }: PieceName, from: PeerId): string => `${type} ${step} ${piece} ${from}`

@@ -1,0 +1,271 @@
+// The leader decides for each cluster whether its machines share their steps, and plans such rounds.
+//
+// A cluster tries it as soon as the measurements allow that it pays. After each shared round, the leader checks what the
+// exchanges really took. If they are too slow, or a gradient was corrupt, the machines take their own steps for a
+// while, and then try again. The formulas are in recipe/shared-steps.ts.
+
+import { assignmentId, type PeerId } from '../../../base/ids.js'
+import { mean, median } from '../../../base/statistics.js'
+import type { BatchShare } from '../../inner/round-plan.js'
+import { disagrees, hasStrayed, isWatched } from '../../outer/harm.js'
+import { pacingOf } from '../../outer/pacing.js'
+import { contributingMs, outerStepMs } from '../../outer/round-costs.js'
+import {
+  type Division,
+  divideBatch,
+  leastExchangeMs,
+  type StepChoice,
+  type TeamChoice,
+} from '../../recipe/shared-steps.js'
+import { allows } from '../../swarmfile/combinations.js'
+import type { Sharing } from '../../wire/shared-steps.js'
+import { heartbeatMs } from '../deadlines.js'
+import type { LeaderState, SharingRecord } from '../leader-state.js'
+import { nameOf } from '../leading/raft/proposals.js'
+import { medianOverheadMs, speedOf } from '../leading/scheduling/round-times.js'
+import { currentStopRule } from '../leading/stop.js'
+import { isCrowd, maxTeam, ungrouped } from '../ledger/crowd.js'
+import { type Member, memberOf, presentMembers, presentWorkers } from '../ledger/ledger.js'
+import type { PeerSetup } from '../state.js'
+import { changeTimes, type StepContext, warn } from '../step-context.js'
+import { sharesSteps, spansClusters } from './grouping.js'
+import type { JudgedPart } from './judging.js'
+
+/** The rounds that decide. One slow round does not, as a machine may have been busy or lost. */
+const roundsJudged = 3
+/** The first break lasts this many grace windows, and each further one four times as many, up to the limit. */
+const pauseWindows = { first: 32, factor: 4, most: 2048 }
+/** A trial that fails costs time, so it has to promise this much. */
+const minSpeedupForTrial = 1.05
+/** Committing and storing a round may take this long on any network, so only the rest of an overhead is the link's. */
+const commitMs = 200
+
+/** A team that shares its steps. */
+export interface SharedTeam {
+  /** The share of a batch of each member that takes part. */
+  readonly batches: ReadonlyMap<PeerId, BatchShare>
+  /** The expected duration of a step, including its exchange. */
+  readonly stepMs: number
+}
+
+const parametersOf = ({ parameters, realParameters }: PeerSetup): number => realParameters ?? parameters
+
+function clustersOf({ proposed }: LeaderState): Map<string, Member[]> {
+  const clusters = new Map<string, Member[]>()
+  for (const member of presentWorkers(proposed))
+    if (member.cluster !== ungrouped && speedOf(member) !== null)
+      clusters.set(member.cluster, [...(clusters.get(member.cluster) ?? []), member])
+  return clusters
+}
+
+const divisionOf = (
+  members: readonly Member[],
+  { proposed }: LeaderState,
+  { run }: PeerSetup,
+): Division | null =>
+  divideBatch(
+    members.map((member) => ({ stepMs: 1000 / (speedOf(member) ?? 0), batch: member.batch })),
+    run,
+    spansClusters(presentMembers(proposed)),
+  )
+
+/** With two samples, the median would be their mean, which a single stall dominates. */
+const typical = (ms: readonly number[]): number => (ms.length === 2 ? Math.min(...ms) : median(ms))
+
+/** Decides for every cluster with several machines, unless it has to be measured first. */
+export function chooseSharing(ctx: StepContext, lead: LeaderState): TeamChoice[] {
+  const { run } = ctx.state.setup
+  const { shareSteps } = run.inner
+  if (
+    shareSteps === false ||
+    !run.outer.aggregate ||
+    pacingOf(run) !== 'timed' ||
+    !allows(run, 'sharedSteps')
+  )
+    return []
+  // Adapters already split a batch, with settings that suit separate steps.
+  if (run.adapter !== undefined && !shareSteps) return []
+  // A team makes one version per round instead of one for each machine, so such a run would take longer.
+  const { versions, steps, tokens, epochs, minutes } = currentStopRule(ctx)
+  const countsVersions =
+    versions !== undefined &&
+    (steps ?? tokens ?? epochs ?? minutes) === undefined &&
+    !spansClusters(presentMembers(lead.proposed))
+  return [...clustersOf(lead)].flatMap(([cluster, members]) => {
+    const choice =
+      members.length < 2
+        ? null
+        : countsVersions && !shareSteps
+          ? 'counts-versions'
+          : choiceFor(cluster, members, lead, ctx.state.setup)
+    return choice === null ? [] : { cluster, choice }
+  })
+}
+
+function choiceFor(
+  cluster: string,
+  members: readonly Member[],
+  lead: LeaderState,
+  setup: PeerSetup,
+): StepChoice | null {
+  const { proposed, times } = lead
+  const { pause } = times.sharing.get(cluster) ?? {}
+  if (pause !== undefined && proposed.window < pause.until) return pause.choice
+  const division = divisionOf(members, lead, setup)
+  if (division === null) return 'unequal'
+  if (setup.run.inner.shareSteps || sharesSteps(cluster, proposed.tuned?.tuning.teams)) return 'shared'
+  if (division.speedup(0) < minSpeedupForTrial) return 'unequal'
+  const parameters = parametersOf(setup)
+  if (division.speedup(leastExchangeMs(parameters)) < minSpeedupForTrial) return 'short-steps'
+  // With several clusters, overheads are those of the links between them, so only a trial tells.
+  if (spansClusters(presentMembers(proposed))) return 'shared'
+  const measured = members.filter(({ id }) => id !== setup.self.id && times.overheadsByWorker.has(id))
+  if (measured.length === 0) return null
+  // An exchange has more bytes than the transfers of a round.
+  const overheadMs = median(measured.map(({ id }) => medianOverheadMs(lead, id)))
+  const linkMs = overheadMs - commitMs - contributingMs(parameters) - members.length * outerStepMs(parameters)
+  return division.speedup(Math.max(0, linkMs)) < minSpeedupForTrial ? 'slow-network' : 'shared'
+}
+
+function sharedTeam(members: readonly Member[], lead: LeaderState, setup: PeerSetup): SharedTeam | null {
+  const division = divisionOf(members, lead, setup)
+  if (division === null) return null
+  const { exchangesMs = [] } = lead.times.sharing.get(members[0].cluster) ?? {}
+  const exchangeMs = exchangesMs.length > 0 ? typical(exchangesMs) : leastExchangeMs(parametersOf(setup))
+  const batches = division.batches.flatMap((batch, i) =>
+    batch === null ? [] : [[members[i].id, batch] as const],
+  )
+  return { batches: new Map(batches), stepMs: division.stepMs + exchangeMs }
+}
+
+/** The teams that share their steps if all machines are ready together, by the id of each member. */
+export function usualTeams(
+  lead: LeaderState,
+  setup: PeerSetup,
+  choices: readonly TeamChoice[] = [],
+): ReadonlyMap<PeerId, SharedTeam & { readonly name: string }> {
+  const teams = new Map<PeerId, SharedTeam & { readonly name: string }>()
+  for (const [cluster, members] of choices.length > 0 ? clustersOf(lead) : []) {
+    const count = sharesSteps(cluster, choices) ? Math.ceil(members.length / maxTeam) : 0
+    for (let at = 0; at < count; at++) {
+      const team = sharedTeam(
+        members.filter((_, i) => i % count === at),
+        lead,
+        setup,
+      )
+      for (const id of team?.batches.keys() ?? []) teams.set(id, { ...team!, name: `${cluster} ${at}` })
+    }
+  }
+  return teams
+}
+
+/** The shared steps of a team's round. */
+export interface SharedRound extends SharedTeam {
+  /** The part of a member's assignment that describes them. */
+  sharingFor(worker: PeerId): Sharing
+}
+
+/** Plans the steps that a team shares in the round that is assigned next; undefined if it shares none. */
+export function planSharedRound(
+  lead: LeaderState,
+  setup: PeerSetup,
+  workers: readonly PeerId[],
+): SharedRound | undefined {
+  const { proposed } = lead
+  const measured = workers.map((id) => memberOf(proposed, id)).filter((member) => speedOf(member) !== null)
+  if (measured.length < 2 || !sharesSteps(measured[0].cluster, proposed.tuned?.tuning.teams)) return undefined
+  const team = sharedTeam(measured, lead, setup)
+  if (team === null) return undefined
+  const members = measured.filter(({ id }) => team.batches.has(id))
+  const waitMs = 2 * team.stepMs + heartbeatMs
+  // Members get the model at different times, and a new number of rows has to be compiled.
+  const startMs = 2 * (waitMs + Math.max(...members.map(({ id }) => medianOverheadMs(lead, id))))
+  const sharingFor = (worker: PeerId) => ({
+    team: assignmentId(proposed.index + 1),
+    members: members.map(({ id, addresses }) => ({
+      id,
+      ...(isCrowd(proposed, setup) && id < worker && { addresses }),
+    })),
+    startMs,
+    waitMs,
+  })
+  return { ...team, sharingFor }
+}
+
+/** Learns from the reports of a shared round whether the cluster should go on sharing its steps. */
+export function reviewSharedRound(ctx: StepContext, team: readonly JudgedPart[]): void {
+  const { lead, setup } = ctx.state
+  const parts = team.filter(({ part, round }) => part.shared !== undefined && round.sharing !== undefined)
+  if (lead === null || parts.length < 2) return
+  const members = parts.map(({ round }) => memberOf(lead.proposed, round.worker))
+  const [{ cluster }] = members
+  const known = lead.times.sharing.get(cluster) ?? { exchangesMs: [], dissenters: [] }
+  if (known.pause !== undefined && lead.proposed.window < known.pause.until) return
+  const remember = (record: SharingRecord) =>
+    changeTimes(ctx, { sharing: lead.times.sharing.set(cluster, record) })
+  const pauseFor = (choice: StepChoice) => {
+    const { first, factor, most } = pauseWindows
+    const windows = Math.min(most, factor * (known.pause?.windows ?? first / factor))
+    remember({
+      exchangesMs: [],
+      dissenters: [],
+      pause: { choice, windows, until: lead.proposed.window + windows },
+    })
+  }
+  const dissenters = [
+    ...known.dissenters,
+    isWatched(setup.run, setup.parameters) ? dissentersIn(parts) : [],
+  ].slice(-roundsJudged)
+  // An unusual shard also makes a machine disagree, but not in every round.
+  const lasting = dissenters[0].filter(
+    (id) => dissenters.filter((ids) => ids.includes(id)).length === roundsJudged,
+  )
+  const faulty = [...new Set([...corruptIn(team, parts), ...lasting])]
+  if (faulty.length > 0) {
+    const names = new Intl.ListFormat('en-GB').format(faulty.map((id) => nameOf(ctx, id)))
+    warn(
+      ctx,
+      `The gradients of ${names} look corrupt. The machines of ${cluster} take their own steps for a while, so that the update of each can be checked.`,
+    )
+    return pauseFor('corrupt')
+  }
+  const division = divisionOf(members, lead, setup)
+  if (division === null) return
+  const stepMs = mean(
+    parts.map(({ part: { speed, shared } }) => 1000 / speed + shared!.ms / Math.max(1, shared!.steps)),
+  )
+  // A team that does not get together loses as much as one whose exchange takes a whole step.
+  const exchangesMs = [
+    ...known.exchangesMs,
+    stepsIn(parts) > 0 ? Math.max(0, stepMs - division.stepMs) : division.stepMs,
+  ]
+  const isTooSlow = exchangesMs.length > 1 && division.speedup(typical(exchangesMs.slice(-roundsJudged))) < 1
+  if (isTooSlow && !setup.run.inner.shareSteps) return pauseFor('slow-network')
+  remember({ ...known, dissenters, exchangesMs: exchangesMs.slice(-roundsJudged) })
+}
+
+/** The members whose gradients disagreed with those of the others. */
+function dissentersIn(parts: readonly JudgedPart[]): PeerId[] {
+  const { members } = parts[0].round.sharing!
+  const measured = parts.flatMap(({ part: { shared } }) =>
+    shared?.agreement?.length === members.length ? [shared.agreement] : [],
+  )
+  const agreement = members.map((_, i) => mean(measured.map((cosines) => cosines[i])))
+  return members.filter((_, i) => disagrees(agreement, i, stepsIn(parts))).map(({ id }) => id)
+}
+
+/** The members whose gradients were left out of the average, or whose updates differ although the gradients were the same. */
+function corruptIn(team: readonly JudgedPart[], parts: readonly JudgedPart[]): PeerId[] {
+  const { members } = parts[0].round.sharing!
+  const leftOut = members.filter((_, i) => parts.some(({ part }) => part.shared?.corrupt?.includes(i)))
+  const wereInStep = parts.length === team.length && !parts.some(({ part }) => part.shared?.isBroken)
+  // The head has compared each part with the next, in a ring.
+  const strayed = parts.filter(
+    ({ part }, i) =>
+      wereInStep && [part, parts.at(i - 1)!.part].every(({ cosine }) => hasStrayed(cosine, stepsIn(parts))),
+  )
+  return [...leftOut.map(({ id }) => id), ...strayed.map(({ round }) => round.worker)]
+}
+
+const stepsIn = (parts: readonly JudgedPart[]): number =>
+  Math.min(...parts.map(({ part }) => part.shared?.steps ?? 0))

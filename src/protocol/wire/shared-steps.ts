@@ -1,0 +1,62 @@
+// The messages with which the machines of a team average their gradients, and what they report about it.
+
+import * as z from 'zod'
+import { maxTeam } from '../core/ledger/limits.js'
+import { addressesSchema, assignmentIdSchema, index, type Parsed, peerIdSchema, whole } from './fields.js'
+
+/** A gradient travels in pieces of at most this many values, in bfloat16. */
+export const maxPieceValues = 2 ** 16
+export const STEP_MESSAGE_CAP_BYTES = 2 * maxPieceValues + 1024
+
+const ms = z.number().nonnegative()
+
+/** The machines that take the steps of a round together. */
+export type Sharing = Parsed<typeof sharingSchema>
+export const sharingSchema = z.strictObject({
+  /** The first of their assignments, which names the team in its messages. */
+  team: assignmentIdSchema,
+  /** In a crowd, a member has addresses if this worker has to dial it. */
+  members: z
+    .array(z.strictObject({ id: peerIdSchema, addresses: addressesSchema.optional() }))
+    .min(2)
+    .max(maxTeam)
+    .readonly(),
+  /** How long a member waits for the others to begin, and then for the average of each step. */
+  startMs: ms,
+  waitMs: ms,
+})
+
+/** What a member has observed in the shared steps of a round. */
+export type SharingReport = Parsed<typeof sharingReportSchema>
+export const sharingReportSchema = z.strictObject({
+  /** The exchanges that it began, and their total duration. */
+  steps: whole,
+  ms,
+  /** Set if it finished the round alone, because somebody was late or gone. */
+  isBroken: z.literal(true).optional(),
+  /** The places in the team of the members whose gradients were not finite, or far too large. */
+  corrupt: z.array(whole.lt(maxTeam)).max(maxTeam).readonly().optional(),
+  /** For each member, the mean cosine similarity of its gradients with the sum of the others'. */
+  agreement: z.array(z.number()).max(maxTeam).readonly().optional(),
+})
+
+const team = assignmentIdSchema
+const piece = { team, step: index, piece: whole, values: z.instanceof(Uint8Array) as z.ZodType<Uint8Array> }
+
+export type StepMessage = z.infer<typeof stepMessageSchema>
+export const stepMessageSchema = z.discriminatedUnion('type', [
+  // The sender has its first gradient, and accepts those of the others from now on.
+  z.strictObject({ type: z.literal('ready'), team }),
+  // The sender takes no part in the steps after this one.
+  z.strictObject({ type: z.literal('leave'), team, step: whole }),
+  // A piece of the sender's gradient, for the member that averages it. The other fields describe the whole gradient.
+  z.strictObject({
+    type: z.literal('gradient'),
+    ...piece,
+    norm: z.number().nonnegative(),
+    targets: whole,
+    isLast: z.boolean(),
+  }),
+  // A piece of the average.
+  z.strictObject({ type: z.literal('mean'), ...piece }),
+])

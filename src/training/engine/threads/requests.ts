@@ -1,0 +1,60 @@
+// Lets the training thread ask the main thread for what a step needs from outside: a block of a streamed dataset, or
+// the average of a team's gradients.
+
+import { deserializeError, type SerializedError, serializeError } from '../../../base/serialized-error.js'
+import type { TokenArray } from '../../../base/tokens.js'
+import { type AverageGradient, RoundAborted, type StepGradient } from '../../../protocol/ports/trainer.js'
+
+/** A gradient is in shared memory, where the main thread overwrites it with the average. */
+type Question = { readonly shard: number; readonly block: number } | { readonly gradient: StepGradient }
+
+export type StepRequest = Question & { readonly id: number }
+
+/** The answer to a request, or null if the round is aborted and all requests are given up. */
+export type StepAnswer = ({ readonly id: number } & ({ result: unknown } | { error: SerializedError })) | null
+
+/** The main thread's side. */
+export const answerTo = ({ id }: StepRequest, result: Promise<unknown>): Promise<StepAnswer> =>
+  result.then(
+    (value) => ({ id, result: value }),
+    (error) => ({ id, error: serializeError(error) }),
+  )
+
+/** The training thread's side. */
+export class StepRequests {
+  readonly #open = new Map<number, (answer: StepAnswer) => void>()
+  #ids = 0
+  #shared = new Float32Array(new SharedArrayBuffer(0))
+
+  constructor(
+    private readonly send: (request: StepRequest) => void,
+    /** Whether the trainer is closing, after which the main thread answers nothing. */
+    private readonly isClosing: () => boolean,
+  ) {}
+
+  readonly tokensOf = (shard: number, block: number): Promise<TokenArray> => this.#ask({ shard, block })
+
+  readonly average: AverageGradient = async ({ values, ...rest }) => {
+    if (this.#shared.length !== values.length)
+      this.#shared = new Float32Array(new SharedArrayBuffer(values.byteLength))
+    this.#shared.set(values)
+    const isLast = await this.#ask<boolean>({ gradient: { ...rest, values: this.#shared } })
+    values.set(this.#shared)
+    return isLast
+  }
+
+  hear(answer: StepAnswer): void {
+    for (const [id, resolve] of this.#open) if (answer === null || answer.id === id) resolve(answer)
+  }
+
+  async #ask<Result>(question: Question): Promise<Result> {
+    if (this.isClosing()) throw new RoundAborted('the trainer was closed')
+    const id = this.#ids++
+    this.send({ id, ...question })
+    const answer = await new Promise<StepAnswer>((resolve) => this.#open.set(id, resolve))
+    this.#open.delete(id)
+    if (answer === null) throw new RoundAborted('aborted while it waited for its data or its team')
+    if ('error' in answer) throw deserializeError(answer.error)
+    return answer.result as Result
+  }
+}
