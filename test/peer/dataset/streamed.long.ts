@@ -73,6 +73,32 @@ describe('A run on a streamed dataset', () => {
     assert.ok(hub.sent < 2e8, `${hub.sent} bytes`)
   })
 
+  it('reads parts of batches in shared steps', async () => {
+    const inner = { batch: 8, shareSteps: true }
+    const swarm = tinySwarm({
+      ...endless,
+      data: onHub,
+      recipe: 'auto',
+      given: ['localSteps'],
+      inner,
+      startPeers: 2,
+    })
+    const anser = nest.start({ name: 'anser', founder: true, swarm, corpus: null, ...real, slowdown: 4 })
+    nest.start({
+      name: 'branta',
+      cluster: 'north',
+      corpus: null,
+      ...(await ticketOf(anser)),
+      ...real,
+      slowdown: 7,
+    })
+    const { assignment } = await anser.next('assigned', ({ position }) => !Number.isInteger(position))
+    await anser.next('applied', (one) =>
+      [one, ...(one.parts ?? [])].some((part) => part.assignment === assignment),
+    )
+    assert.deepEqual(anser.of('refused'), [])
+  })
+
   it('takes no rounds while the hub is down and nothing is at hand, and then goes on by itself', async () => {
     const swarm = tinySwarm({ ...endless, data: onHub, localSteps: 1 })
     const whileDown: OpenTrainer = (...asked) => {

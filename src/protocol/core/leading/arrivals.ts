@@ -40,7 +40,7 @@ import {
 } from '../step-context.js'
 import { shareOfTeam } from '../teams/grouping.js'
 import { comesWithTeam, type JudgedPart, judgePart, judgeTeam, stepsProblem } from '../teams/judging.js'
-import { reviewSharedRound } from '../teams/sharing.js'
+import { reviewSharedRound } from '../teams/reviewing.js'
 import { laterTransferFactor } from './membership/quick-join.js'
 import { revokeIfBroken } from './membership/revoking.js'
 import { holdsLease, nameOf, propose, sendEntries } from './raft/proposals.js'

@@ -159,6 +159,9 @@ export const fastestOf = (ledger: LedgerState): number | null => fastestAmong(pr
 export const medianOverheadMs = (lead: LeaderState, worker: PeerId): number =>
   median(overheadsOf(lead, worker))
 
+/** The median of some durations. That of two would be their mean, which a single stall dominates, so it is the shorter. */
+export const typicalOf = (ms: readonly number[]): number => (ms.length === 2 ? Math.min(...ms) : median(ms))
+
 /** A busy machine's scheduler and disk can delay a round by this much, so shorter transfers say nothing about a link. */
 const noiseMs = 500
 
@@ -169,8 +172,7 @@ const noiseMs = 500
 export function typicalTransferMs({ times }: LeaderState, worker: PeerId): number | null {
   const recent = times.transfers.get(worker)
   if (recent === undefined) return null
-  // The median of two values is their mean, which a single stall would dominate.
-  const ms = recent.length === 2 ? Math.min(...recent) : median(recent)
+  const ms = typicalOf(recent)
   return ms > noiseMs ? ms : 0
 }
 

@@ -53,7 +53,7 @@ export function streamOrder(
   const share = size / sum(ledger.shards.map((one) => one.size))
   return {
     ...(cursor && { cursor }),
-    readAheadTo: position + Math.max(steps, Math.ceil(ahead)),
+    readAheadTo: Math.ceil(position + Math.max(steps, ahead)),
     scheduled: Math.floor(share * sum(ledger.shards.map(consumedSteps))),
   }
 }
