@@ -2,6 +2,7 @@
 
 import { chunkBytesOf } from '../../base/content.js'
 import type { Hash, PeerId } from '../../base/ids.js'
+import { minPredictedParameters } from '../../peer/checkpoints/initial-version.js'
 import type { SwarmMesh } from '../../peer/runtime/swarm-mesh.js'
 import { type Manifest, type Message, mainChannel, type Topic } from '../../protocol/core/messages.js'
 import { type BulkName, hedgeMs, type StepChannel } from '../../protocol/ports/mesh.js'
@@ -128,7 +129,8 @@ export class VirtualMesh implements Omit<SwarmMesh, 'traffic'>, NetworkEnd {
 
   /** A real peer computes version 0 from the run's seed, and downloads only the chunk of a snapshot that has the ledger. */
   #bytesToFetch(name: BulkName, bytes: number): number {
-    const isSeeded = this.peer.memory?.driver.state.setup.run.warmStart === undefined
+    const { run, parameters = 0, realParameters = parameters } = this.peer.memory?.driver.state.setup ?? {}
+    const isSeeded = run?.warmStart === undefined && realParameters >= minPredictedParameters
     if (!isSeeded || !('version' in name) || name.version > 0) return bytes
     return name.kind === 'theta' ? 0 : Math.min(bytes, chunkBytesOf(bytes) / this.parts.network.scale)
   }

@@ -18,7 +18,7 @@ export async function readInitialModel(model: InitialModelRequest): Promise<Floa
 }
 
 /** A smaller model gains nothing: it fits in a snapshot's first chunk, which holds the ledger and is fetched anyway. */
-const minParameters = 2 ** 14
+export const minPredictedParameters = 2 ** 14
 
 export class InitialVersion {
   /** @param theta computes or loads the initial parameters, or returns null if they can only be downloaded */
@@ -30,7 +30,7 @@ export class InitialVersion {
 
   /** Returns a local prediction of the content to be downloaded. Chunks that match it are not transferred. */
   async deltaBase(name: BulkName): Promise<Pick<FetchOptions, 'deltaBase'>> {
-    if (this.parameters < minParameters || !('version' in name)) return {}
+    if (this.parameters < minPredictedParameters || !('version' in name)) return {}
     // For a later snapshot, only zeros can be predicted: the buffer of delayed Nesterov is zero after every cycle.
     const theta = name.version === 0 ? await this.theta() : null
     if (name.kind === 'theta') return theta === null ? {} : { deltaBase: bytesUnder(theta) }

@@ -7,7 +7,6 @@
 import type { AssignmentId, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
 import type { Table } from '../../base/table.js'
 import type { Comparison } from '../outer/harm.js'
-import type { StepChoice } from '../recipe/shared-steps.js'
 import type { Model, UpperOffer } from './events.js'
 import type { BroadcastLink } from './ledger/broadcast.js'
 import type { SiteLoss } from './ledger/entries.js'
@@ -196,8 +195,14 @@ export interface SharingRecord {
   readonly exchangesMs: readonly number[]
   /** The members whose gradients disagreed with the others', in each of those rounds. */
   readonly dissenters: readonly (readonly PeerId[])[]
-  /** The latest break from sharing: why it began, with which grace window it ends, and how many windows it lasts. */
-  readonly pause?: { readonly choice: StepChoice; readonly until: number; readonly windows: number }
+  /** The latest break from sharing. */
+  readonly pause?: {
+    /** The machines that seemed faulty; none if the exchanges were too slow. */
+    readonly faulty: readonly PeerId[]
+    /** The grace window with which it ends, and how many it lasts. */
+    readonly until: number
+    readonly windows: number
+  }
 }
 
 /** How long rounds and transfers take. */

@@ -4,6 +4,7 @@
 
 import type { CodecName } from '../../base/codec-names.js'
 import { sum, toTwoDigits } from '../../base/statistics.js'
+import { hasWindows, pacingOf } from '../outer/pacing.js'
 import { isPrivate } from '../swarmfile/private.js'
 import { recipeChooses, whitensAdapters } from './choices.js'
 import { decayShare } from './decay.js'
@@ -62,7 +63,7 @@ export function tuningFor(facts: RunFacts): Tuning {
     ...(splitTuning && { split: splitTuning.split }),
     ...(epochFactor > 1 && { epochFactor }),
     validateEvery: validateEvery(facts, bufferSize, localSteps),
-    ...(run.compression.codec === 'auto' && { codec: codecFor(facts) }),
+    ...(run.compression.codec === 'auto' && hasWindows(pacingOf(run)) && { codec: codecFor(facts) }),
     ...(teams.length > 0 && { teams }),
   }
 }

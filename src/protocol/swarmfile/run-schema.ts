@@ -124,7 +124,7 @@ export const compressionSchema = z.strictObject({
     .enum([...codecNames, 'auto'])
     .default('fp32')
     .describe(
-      'Compression of pseudo-gradients: none (`fp32`), 16, 8, 4 or 2 bits per value, or only the largest values (`topk`). With `auto`, the recipe uses 2 bits if several workers or teams train all weights on one dataset, and otherwise 4. Without a recipe, each worker chooses the most precise codec that its link can carry while it trains.',
+      'Compression of pseudo-gradients: none (`fp32`), 16, 8, 4 or 2 bits per value, or only the largest values (`topk`). With `auto`, the recipe uses 2 bits if several workers or teams train all weights on one dataset, and otherwise 4. Without timed rounds, each worker chooses the most precise codec that its link can carry while it trains.',
     ),
   downlink: z
     .enum([...codecNames, 'auto'])

@@ -270,7 +270,10 @@ export const teamLaws = {
         await labs({ ...recipe, outer: { aggregate } }, { devices: equalDevices(6, 1) })
           .swarm.startAll()
           .run()
-      ).invariants.committed
+      ).invariants.committed.map((entry) =>
+        // With aggregation, the recipe also says why the machines do not share their steps.
+        entry.kind === 'tune' ? { ...entry, tuning: { ...entry.tuning, teams: undefined } } : entry,
+      )
     assert.deepEqual(await ledgerOf(true), await ledgerOf(false))
   },
 }

@@ -4,14 +4,13 @@
 import type { PeerId } from '../../../base/ids.js'
 import { mean } from '../../../base/statistics.js'
 import { disagrees, hasStrayed, isWatched } from '../../outer/harm.js'
-import type { StepChoice } from '../../recipe/shared-steps.js'
 import type { SharingRecord } from '../leader-state.js'
 import { nameOf } from '../leading/raft/proposals.js'
 import { typicalOf } from '../leading/scheduling/round-times.js'
 import { memberOf } from '../ledger/ledger.js'
 import { changeTimes, type StepContext, warn } from '../step-context.js'
 import type { JudgedPart } from './judging.js'
-import { divisionOf } from './sharing.js'
+import { divisionOf, reasonForPause } from './sharing.js'
 
 /** The rounds that decide. One slow round does not, as a machine may have been busy or lost. */
 const roundsJudged = 3
@@ -26,16 +25,16 @@ export function reviewSharedRound(ctx: StepContext, team: readonly JudgedPart[])
   const members = parts.map(({ round }) => memberOf(lead.proposed, round.worker))
   const [{ cluster }] = members
   const known = lead.times.sharing.get(cluster) ?? { exchangesMs: [], dissenters: [] }
-  if (known.pause !== undefined && lead.proposed.window < known.pause.until) return
+  if (reasonForPause(lead, cluster) !== null) return
   const remember = (record: SharingRecord) =>
     changeTimes(ctx, { sharing: lead.times.sharing.set(cluster, record) })
-  const pauseFor = (choice: StepChoice) => {
+  const pauseFor = (faulty: readonly PeerId[]) => {
     const { first, factor, most } = pauseWindows
     const windows = Math.min(most, factor * (known.pause?.windows ?? first / factor))
     remember({
       exchangesMs: [],
       dissenters: [],
-      pause: { choice, windows, until: lead.proposed.window + windows },
+      pause: { faulty, windows, until: lead.proposed.window + windows },
     })
   }
   const dissenters = [
@@ -53,7 +52,7 @@ export function reviewSharedRound(ctx: StepContext, team: readonly JudgedPart[])
       ctx,
       `The gradients of ${names} look corrupt. The machines of ${cluster} take their own steps for a while, so that the update of each can be checked.`,
     )
-    return pauseFor('corrupt')
+    return pauseFor(faulty)
   }
   const division = divisionOf(members, lead, setup)
   if (division === null) return
@@ -67,7 +66,7 @@ export function reviewSharedRound(ctx: StepContext, team: readonly JudgedPart[])
   ]
   const isTooSlow =
     exchangesMs.length > 1 && division.speedup(typicalOf(exchangesMs.slice(-roundsJudged))) < 1
-  if (isTooSlow && !setup.run.inner.shareSteps) return pauseFor('slow-network')
+  if (isTooSlow && !setup.run.inner.shareSteps) return pauseFor([])
   remember({ ...known, dissenters, exchangesMs: exchangesMs.slice(-roundsJudged) })
 }
 

@@ -42,10 +42,11 @@ export interface SharedTeam {
 
 const parametersOf = ({ parameters, realParameters }: PeerSetup): number => realParameters ?? parameters
 
+/** The machines of each cluster that could share their steps. One whose latest update was refused trains alone. */
 function clustersOf({ proposed }: LeaderState): Map<string, Member[]> {
   const clusters = new Map<string, Member[]>()
   for (const member of presentWorkers(proposed))
-    if (member.cluster !== ungrouped && speedOf(member) !== null)
+    if (member.cluster !== ungrouped && speedOf(member) !== null && member.refusals === 0)
       clusters.set(member.cluster, [...(clusters.get(member.cluster) ?? []), member])
   return clusters
 }
@@ -91,6 +92,15 @@ export function chooseSharing(ctx: StepContext, lead: LeaderState): TeamChoice[]
   })
 }
 
+/** Why a cluster takes a break from sharing, if it does. The others go on once a faulty machine is refused or gone. */
+export function reasonForPause({ proposed, times }: LeaderState, cluster: string): StepChoice | null {
+  const { until = 0, faulty = [] } = times.sharing.get(cluster)?.pause ?? {}
+  if (proposed.window >= until) return null
+  if (faulty.length === 0) return 'slow-network'
+  const isUndecided = (member?: Member) => member?.present && member.refusals === 0
+  return faulty.some((id) => isUndecided(proposed.members.get(id))) ? 'corrupt' : null
+}
+
 function choiceFor(
   cluster: string,
   members: readonly Member[],
@@ -98,8 +108,8 @@ function choiceFor(
   setup: PeerSetup,
 ): StepChoice | null {
   const { proposed, times } = lead
-  const { pause } = times.sharing.get(cluster) ?? {}
-  if (pause !== undefined && proposed.window < pause.until) return pause.choice
+  const reason = reasonForPause(lead, cluster)
+  if (reason !== null) return reason
   const division = divisionOf(members, lead, setup)
   if (division === null) return 'unequal'
   if (setup.run.inner.shareSteps || sharesSteps(cluster, proposed.tuned?.tuning.teams)) return 'shared'
