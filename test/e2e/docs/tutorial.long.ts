@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { recordsOfRun } from '../../../src/lab/report/run-records.js'
 import { type RunRecord, recordsOf } from '../../../src/protocol/records.js'
 import type { Running } from '../../cli/processes.js'
-import { assertSameModels } from '../../peer/same-digests.js'
+import { assertSameDigests } from '../../peer/same-digests.js'
 import { downloadOrSkip } from '../reference/hub.js'
 import { programOf, whyNoProgram } from '../reference/programs.js'
 import { shell } from './installed.js'
@@ -103,7 +103,7 @@ describe('The tutorial with the published model', function () {
       assert.match(recordsOf(own, 'engine')[0].reason, /^int8 products/, name)
       assert.equal(recordsOf(own, 'digest').at(-1)?.version, versions, name)
     }
-    assertSameModels(records)
+    assertSameDigests(records)
     const evaluation = await assertPrints(
       [`skein eval '${friendsRun}' --corpus test.jsonl --metric short`],
       [],
