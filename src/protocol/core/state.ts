@@ -257,6 +257,8 @@ export interface Worker {
 export interface TeamCollection extends Team {
   /** The team head's own assignment. */
   readonly assignment: AssignmentId
+  /** When the team head's timed round should end. It may finish sooner, but the other members train until then. */
+  readonly dueAt: number
   /** The parts that are finished, and when the team head learned of each. */
   readonly ready: readonly { readonly manifest: Manifest; readonly at: number }[]
   /** Whether averaging has begun. Parts that finish later are left out. */

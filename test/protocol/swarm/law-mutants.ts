@@ -172,6 +172,27 @@ export const lawMutants: readonly LawMutant[] = [
     instead: '[]',
   },
   {
+    rule: 'only the speeds within a cluster decide who is too slow for its team',
+    law: 'it is still one worker if its steps take longer than the rounds of another',
+    file: 'teams/forming.js',
+    code: 'mate.cluster === member.cluster',
+    instead: 'true',
+  },
+  {
+    rule: "a head's wait begins when its round is due",
+    law: 'a head that finishes early waits until its round is due',
+    file: 'teams/heading.js',
+    code: 'collecting.dueAt - ctx.at',
+    instead: '0',
+  },
+  {
+    rule: 'a member with one step per round takes none ahead',
+    law: 'with overlap, machines that have time for only one step are not late',
+    file: 'leading/scheduling/planning.js',
+    code: '!wouldDelayTeam',
+    instead: 'true',
+  },
+  {
     rule: 'waiting is no overhead',
     law: 'waiting at the head does not count as a slow link',
     file: 'leading/arrivals.js',

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { peerId } from '../../../src/base/ids.js'
 import { quietNetwork } from '../../../src/lab/simulator/network.js'
 import type { SimulationOptions, TraceLine } from '../../../src/lab/simulator/options.js'
+import type { Device } from '../../../src/lab/simulator/peer.js'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import type { SimulatedTask } from '../../../src/lab/simulator/task.js'
 import type { Effect, EffectOf } from '../../../src/protocol/core/events.js'
@@ -38,6 +39,10 @@ function labs(
     )
   return { swarm, lines, effects }
 }
+
+/** The machines of the two labs, with changes to some of them. */
+const labsWith = (change: (device: Device, index: number) => Partial<Device>): Device[] =>
+  [...labs().swarm.peers.values()].map(({ device }, i) => ({ ...device, ...change(device, i) }))
 
 const recipe = { recipe: 'auto', given: ['inner.learningRate', 'localSteps'], outer: { aggregate: true } }
 
@@ -147,9 +152,7 @@ export const teamLaws = {
   },
 
   async 'its replica is its head'() {
-    const devices = [...labs().swarm.peers.values()].map(({ device }) =>
-      /north-0|south-2/.test(device.name) ? device : { ...device, role: 'worker' as const },
-    )
+    const devices = labsWith(({ name }) => (/north-0|south-2/.test(name) ? {} : { role: 'worker' }))
     const swarm = await labs({ replicas: 3 }, { devices }).swarm.startAll().run()
     assert.deepEqual([...appliedSince(swarm, 40_000)].sort(), ['north-0', 'south-2'])
   },
@@ -159,10 +162,7 @@ export const teamLaws = {
   },
 
   async 'with the recipe, each machine keeps the weight that it has in a flat run'() {
-    const devices = [...labs().swarm.peers.values()].map(({ device }, i) => ({
-      ...device,
-      secondsPerStep: [1, 2, 5][i % 3],
-    }))
+    const devices = labsWith((_, i) => ({ secondsPerStep: [1, 2, 5][i % 3] }))
     assert.ok((await distanceToFlat(recipe, {}, 8, { devices })) < 1e-5)
   },
 
@@ -216,11 +216,33 @@ export const teamLaws = {
     }
   },
 
+  async 'it is still one worker if its steps take longer than the rounds of another'() {
+    const devices = labsWith(({ cluster }) => (cluster === 'south' ? { secondsPerStep: 40 } : {}))
+    const { swarm } = labs({ ...recipe, startPeers: 1, stop: { minutes: 10 } }, { devices })
+    for (const [i, name] of [...swarm.peers.keys()].entries()) {
+      swarm.start(name)
+      await swarm.run(13_300 * (i + 1))
+    }
+    assert.deepEqual(distinct(sizesIn(await swarm.run(), 300_000)), [3])
+    assert.ok(appliedSince(swarm, 300_000).has('south-0'))
+  },
+
+  async 'a head that finishes early waits until its round is due'() {
+    const changes = [{ atMs: 40_000, factor: 0.2 }]
+    const devices = labsWith(({ name }) => (name === 'north-0' ? { changes } : {}))
+    const swarm = await labs(recipe, { devices }).swarm.startAll().run(90_000)
+    assert.deepEqual(distinct(sizesIn(swarm, 30_000)), [3])
+  },
+
+  async 'with overlap, machines that have time for only one step are not late'() {
+    const devices = labsWith(({ name }) => (name.endsWith('-0') ? {} : { secondsPerStep: 8 }))
+    const changes = { ...recipe, inner: { ...inner, overlap: true }, replicas: 3, stop: { minutes: 3 } }
+    const swarm = await labs(changes, { devices }).swarm.startAll().run()
+    assert.deepEqual(distinct(sizesIn(swarm, 60_000)), [3])
+  },
+
   async 'waiting at the head does not count as a slow link'() {
-    const devices = [...labs().swarm.peers.values()].map(({ device }, i) => ({
-      ...device,
-      secondsPerStep: 1 + (i % 3),
-    }))
+    const devices = labsWith((_, i) => ({ secondsPerStep: 1 + (i % 3) }))
     const swarm = await labs({ dylu: false }, { devices }).swarm.startAll().run(100_000)
     const { overheads } = swarm.peer('north-0').memory?.driver.state.lead?.times ?? assert.fail()
     assert.deepEqual([distinct(sizesIn(swarm)), Math.max(...overheads) < 1_000], [[3], true])

@@ -56,11 +56,13 @@ export function awaitingTeam(
     const gapMs = Math.abs((expectedEnd(lead, round, ctx.at) ?? Infinity) - ctx.at)
     gapsMs.set(group, Math.min(gapMs, gapsMs.get(group) ?? Infinity))
   }
-  return idle.filter(
-    (id) =>
-      (gapsMs.get(eligibleGroup(ctx, lead, id)) ?? Infinity) <= (trainMs + medianOverheadMs(lead, id)) / 2,
-  )
+  const roundMs = (id: PeerId) => Math.max(trainMs, stepMsOf(lead, id)) + medianOverheadMs(lead, id)
+  return idle.filter((id) => (gapsMs.get(eligibleGroup(ctx, lead, id)) ?? Infinity) <= roundMs(id) / 2)
 }
+
+/** How long a worker's step takes; 0 until that is measured. */
+const stepMsOf = (lead: LeaderState, id: PeerId): number =>
+  1000 / (speedOf(memberOf(lead.proposed, id)) ?? Infinity)
 
 /** Divides workers into teams, each with its head first. A worker on its own is a team of one. */
 export function teamsAmong(
@@ -86,7 +88,10 @@ export function teamsAmong(
   })
 }
 
-/** Whether a machine is fast enough for a team, which it would delay if its shortest round took far longer than theirs. */
+/**
+ * Whether a machine is fast enough for a team, which it would delay if its shortest round took far longer than theirs.
+ * Only the machines of its own cluster count, so a cluster that is slow as a whole still forms a team.
+ */
 function keepsUp(lead: LeaderState, run: RunConfig, id: PeerId, workers: readonly PeerId[]): boolean {
   if (!run.outer.aggregate || isPrivate(run) || waitsForAll(pacingOf(run))) return true
   const {
@@ -94,11 +99,12 @@ function keepsUp(lead: LeaderState, run: RunConfig, id: PeerId, workers: readonl
     rounds: { cadence },
   } = lead
   const member = memberOf(proposed, id)
-  const stepMs = 1000 / (speedOf(member) ?? Infinity)
-  if (cadence !== null && stepMs > lateFactor * cadence.everyMs) return false
+  const stepMs = stepMsOf(lead, id)
   const { localSteps } = proposed.tuned?.tuning ?? run
   const delays = (speed: number | null) =>
-    speed !== null && stepMs * (run.dylu ? 1 : localSteps) > (maxStretch * 1000 * localSteps) / speed
+    speed !== null &&
+    (stepMs * (run.dylu ? 1 : localSteps) > (maxStretch * 1000 * localSteps) / speed ||
+      stepMs > lateFactor * Math.max(cadence?.everyMs ?? Infinity, 1000 / speed))
   if (!delays(fastestOf(proposed))) return true
   return !workers
     .map((worker) => memberOf(proposed, worker))
@@ -114,7 +120,7 @@ export const servedByReplica = (
 /** A machine may take this many times as long as expected before its team goes on without it. */
 const lateFactor = 1.5
 
-/** How long a team head waits for the other members after finishing its own round. */
+/** How long a team head waits for the other members once its own round is finished and due. */
 export function teamWaitMs(
   lead: LeaderState,
   run: RunConfig,
@@ -127,7 +133,7 @@ export function teamWaitMs(
   // A site waits longer, as a late part is lost.
   if (isPrivate(run)) return Math.ceil(lateFactor * Math.max(...team.map(ownMs)) + silenceMs)
   const roundMs = (1000 * localSteps) / (fastest ?? Infinity)
-  const stepMs = Math.max(...team.map((id) => 1000 / (speedOf(memberOf(lead.proposed, id)) ?? Infinity)))
+  const stepMs = Math.max(...team.map((id) => stepMsOf(lead, id)))
   const slowestMs = Math.max(roundMs, stepMs * (run.dylu ? 1 : localSteps))
   return Math.ceil(lateFactor * slowestMs - roundMs + 2 * heartbeatMs)
 }

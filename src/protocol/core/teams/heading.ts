@@ -28,8 +28,8 @@ export function onPartReady(ctx: StepContext, from: PeerId, manifest: Manifest):
   if (collecting === undefined || findReadyPart(collecting, assignment) !== undefined) return
   if (!collecting.rounds.some((one) => one.assignment === assignment && one.worker === from)) return
   changeWorker(ctx, { collecting: { ...collecting, ready: [...collecting.ready, { manifest, at: ctx.at }] } })
-  if (assignment === collecting.assignment)
-    emit(ctx, { type: 'set-timer', name: 'team', afterMs: collecting.waitMs })
+  const afterMs = Math.max(0, collecting.dueAt - ctx.at) + collecting.waitMs
+  if (assignment === collecting.assignment) emit(ctx, { type: 'set-timer', name: 'team', afterMs })
   aggregateIfDue(ctx)
 }
 

@@ -25,6 +25,7 @@ export function joinTeam(ctx: StepContext, round: Assignment): void {
     collecting: team && {
       ...team,
       assignment,
+      dueAt: ctx.at + (round.plan?.forMs ?? 0),
       ready: [],
       isClosed: false,
       allowedStepNorm: allowedStepNorm(round, ctx.state.setup),

@@ -186,8 +186,10 @@ export function planRound(
   const expected = timed?.steps ?? (pacingOf(run) === 'timed' ? localSteps : fixedSteps)
   const maxSteps = timed === null ? expected : Math.min(limit, Math.ceil(dataReserveFactor * expected))
   const steps = Math.min(expected, maxSteps)
-  const ahead =
-    run.inner.overlap && cadence !== null && commitsSlowly(proposed, ctx.state.setup) ? maxSteps - 1 : 0
+  // A step ahead has to end before the next round's first step. If only one fits in a round, the team would wait for two.
+  const wouldDelayTeam = team !== undefined && shared === undefined && steps === 1
+  const overlaps = run.inner.overlap && cadence !== null && commitsSlowly(proposed, ctx.state.setup)
+  const ahead = overlaps && !wouldDelayTeam ? maxSteps - 1 : 0
   const overlapIntervals = (one: Member) => (one.ahead?.shard === shardIndex ? one.ahead.intervals : [])
   const others = run.inner.overlap
     ? presentWorkers(proposed)
