@@ -99,6 +99,7 @@ export class Labs {
     const host = this.#hosts.get(name) ?? this.bed.host(name, labOf(name), 10 + this.#hosts.size)
     this.#hosts.set(name, host)
     const local = ['--out', this.flock.folder(name), '--json', '--threads', '1', '--engine', 'onnx-cpu']
-    return this.flock.follow(host, name, [...args, '--cluster', labOf(name), ...local])
+    // The founder's peer has a session of its own. Without theirs, the others would starve beside it on a busy machine.
+    return this.flock.follow({ ...host, detached: true }, name, [...args, '--cluster', labOf(name), ...local])
   }
 }
