@@ -3,8 +3,9 @@
 import assert from 'node:assert/strict'
 import { multiaddr } from '@multiformats/multiaddr'
 import DHT from 'hyperdht'
+import { diagnosed } from '../../src/network/errors.js'
 import { callerAddress, keyAddress, keyIn } from '../../src/network/internet/address.js'
-import { causeOfFailures, causes } from '../../src/network/internet/causes.js'
+import { causeOfFailures, causes, failedFor } from '../../src/network/internet/causes.js'
 import { bootstrapNodes } from '../../src/network/internet/dht-node.js'
 import { dialOrder, pathKind, reachabilityOf } from '../../src/network/reach/paths.js'
 import { ticketAddresses } from '../../src/network/reach/ticket-addresses.js'
@@ -52,11 +53,13 @@ describe('An address by key', () => {
 
   it('has a cause of failure once all have, and a machine that is online matters most', () => {
     const other = keyAddress(Buffer.alloc(32), []) + peer
-    const failures = new Map([[byKey, `cannot reach it: ${causes.offline.what}`]])
+    const failures = new Map([
+      [byKey, diagnosed(new Error('cannot reach it', { cause: failedFor(causes.offline) }))],
+    ])
     assert.equal(causeOfFailures([byKey, '/ip4/10.0.0.1/tcp/1'], failures), causes.offline)
     assert.equal(causeOfFailures([byKey, other], failures), null)
     assert.equal(
-      causeOfFailures([byKey, other], failures.set(other, causes.twoRandomizing.what)),
+      causeOfFailures([byKey, other], failures.set(other, diagnosed(failedFor(causes.twoRandomizing)))),
       causes.twoRandomizing,
     )
   })

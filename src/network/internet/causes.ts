@@ -1,6 +1,8 @@
 // Why a peer cannot be reached by its key, and what its user can do about it.
 
 import { isByKey, MIN_PACKET_BYTES } from '../../protocol/ports/paths.js'
+import type { Cause, DialFailure } from '../../protocol/ports/probe.js'
+import { DialError } from '../errors.js'
 
 const withRelay =
   'ask for a ticket from a peer started with --relay ADDRESS; `skein relay` runs one on any server with a public address'
@@ -11,7 +13,6 @@ const withoutUdp = `${withRelay}. If only web traffic passes, a member with a pu
 /** A router's behaviour shows in how this many nodes see it. */
 export const MIN_NODES = 3
 
-/** With `isHere`, the trouble is with this machine's own way to the DHT, so no other member would be reached either. */
 export const causes = {
   blockedUdp: {
     what: "this network seems to block UDP: the DHT's bootstrap nodes are up, but no datagram comes back",
@@ -66,24 +67,20 @@ export const causes = {
   },
 } as const
 
-export interface Cause {
-  readonly what: string
-  readonly remedy: string
-  readonly isHere?: boolean
-}
+/** The error of a dial that has failed for this cause. */
+export const failedFor = (cause: Cause, detail?: string): DialError =>
+  new DialError(detail === undefined ? cause.what : `${cause.what} (${detail})`, { byKey: cause })
 
 /**
- * Null while any address by key has not failed for a known cause.
+ * Returns why the addresses by key have failed, or null while any of them has not failed for a known cause.
  *
  * @param failures why each address could not be reached
  */
 export function causeOfFailures(
   addresses: readonly string[],
-  failures: ReadonlyMap<string, string>,
+  failures: ReadonlyMap<string, DialFailure>,
 ): Cause | null {
-  const found = addresses
-    .filter(isByKey)
-    .map((address) => Object.values(causes).find(({ what }) => failures.get(address)?.includes(what)))
+  const found = addresses.filter(isByKey).map((address) => failures.get(address)?.byKey)
   return found.includes(undefined)
     ? null
     : (found.find((cause) => cause !== causes.offline) ?? found[0] ?? null)

@@ -9,10 +9,11 @@ import { setTimeout as pause } from 'node:timers/promises'
 import DHT, { type Holepunch, type KeyPair, type Server, type Stream } from 'hyperdht'
 import type { PeerId, RunId } from '../../base/ids.js'
 import { MIN_PACKET_BYTES } from '../../protocol/ports/paths.js'
+import type { Cause } from '../../protocol/ports/probe.js'
 import { messageOf } from '../errors.js'
 import { dialByKeyTimeoutMs } from '../transports.js'
 import { keyAddress } from './address.js'
-import { type Cause, causes, MIN_NODES } from './causes.js'
+import { causes, failedFor, MIN_NODES } from './causes.js'
 import { whySilent } from './silent-dht.js'
 
 /** Each accepted call may open a socket, and the library forgets it after ten seconds. */
@@ -125,7 +126,7 @@ export class DhtNode {
     if (this.#dht.nodes.length === 0 || !this.#passesLargePackets) {
       const cause = await this.#whyCutOff()
       // A small DHT is enough between machines that have no routers.
-      if (cause !== null && cause !== causes.smallDht) throw new Error(cause.what)
+      if (cause !== null && cause !== causes.smallDht) throw failedFor(cause)
     }
     for (;;) {
       let canPunch = false
@@ -152,9 +153,9 @@ export class DhtNode {
       } catch (error) {
         stream.destroy()
         if (signal.aborted)
-          throw new Error(canPunch ? causes.noHole.what : 'hole punching did not succeed in time')
-        if (sharesAddress && !guessesPorts) throw new Error(causes.sharedAddress.what)
-        if (!guessesPorts) throw new Error(await this.#explain(error as NodeJS.ErrnoException, canPunch))
+          throw canPunch ? failedFor(causes.noHole) : new Error('hole punching did not succeed in time')
+        if (sharesAddress && !guessesPorts) throw failedFor(causes.sharedAddress)
+        if (!guessesPorts) throw await this.#explain(error as NodeJS.ErrnoException, canPunch)
       }
       // To spare the router, a machine guesses ports for one connection at a time, and then refuses to for 20 s.
       await pause((0.5 + Math.random()) * RETRY_MS, undefined, { ref: false })
@@ -238,16 +239,16 @@ export class DhtNode {
     return this.#dht.nodes.length < MIN_NODES ? causes.smallDht : null
   }
 
-  async #explain(error: NodeJS.ErrnoException, canPunch: boolean): Promise<string> {
+  async #explain(error: NodeJS.ErrnoException, canPunch: boolean): Promise<Error> {
     const { code = '' } = error
     const own = await this.#whyCutOff()
     // The DHT still has the record of a peer that has crashed, but nobody answers there.
     if (code === 'PEER_NOT_FOUND' || code === 'PEER_CONNECTION_FAILED')
-      return (own === null || own === causes.smallDht ? causes.offline : own).what
-    if (own !== null) return own.what
+      return failedFor(own === null || own === causes.smallDht ? causes.offline : own)
+    if (own !== null) return failedFor(own)
     // Whichever side sees two randomizing routers first aborts, and the other is not told why.
     if (/ABORTED|DOUBLE_RANDOMIZED/.test(code) && !canPunch && this.#dht.randomized)
-      return causes.twoRandomizing.what
-    return `${causes.noHole.what} (${code || messageOf(error)})`
+      return failedFor(causes.twoRandomizing)
+    return failedFor(causes.noHole, code || messageOf(error))
   }
 }

@@ -6,7 +6,8 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { NodeAddress } from 'hyperdht'
-import { type Cause, causes } from './causes.js'
+import type { Cause } from '../../protocol/ports/probe.js'
+import { causes } from './causes.js'
 
 const ANSWER_MS = 2_000
 /** Networks that block nearly everything still let this port through. */

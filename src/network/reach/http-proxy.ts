@@ -6,7 +6,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { HttpsProxyAgent } from 'https-proxy-agent'
 import { proxySettings } from '../../base/node/proxy-settings.js'
 import { isLoopbackOnly } from '../../protocol/ports/paths.js'
-import { innermost } from '../errors.js'
+import { DialError, innermost } from '../errors.js'
 import { isOnLocalNetwork, portOf } from './paths.js'
 
 /**
@@ -22,8 +22,9 @@ export function proxyFor(address: Multiaddr, env: NodeJS.ProcessEnv): URL | null
   if (exceptions.some((exception) => covers(exception, address))) return null
   // With an unescaped slash in the password, a part of the credentials would be taken for the host, and shown.
   if (/^https?:\/\/[^/\\?#]+\/?$/i.test(proxy) && URL.canParse(proxy)) return new URL(proxy)
-  throw new Error(
+  throw new DialError(
     `the proxy in ${httpsProxy ? 'HTTPS_PROXY' : 'HTTP_PROXY'} is not of the form http://HOST:PORT or http://USER:PASSWORD@HOST:PORT, with special characters percent-encoded`,
+    { proxy: 'unusable' },
   )
 }
 
@@ -67,13 +68,16 @@ export class ProxyTunnel {
     const status = this.#status
     if (status === 200) return error
     const proxy = `the proxy at ${this.#host}`
-    if (status === null) return new Error(`${proxy} does not answer (${innermost(error)})`)
+    if (status === null)
+      return new DialError(`${proxy} does not answer (${innermost(error)})`, { proxy: 'unusable' })
     const answer = `${status} ${STATUS_CODES[status] ?? 'Unknown'}`
     // Some proxies answer a wrong password with 401.
     if (status === 407 || status === 401)
-      return new Error(`${proxy} needs a valid user name and password (${answer})`)
-    return new Error(
-      `${proxy} ${status >= 500 ? 'cannot connect' : 'refuses to connect'} to the peer (${answer})`,
-    )
+      return new DialError(`${proxy} needs a valid user name and password (${answer})`, {
+        proxy: 'needs-login',
+      })
+    return status >= 500
+      ? new DialError(`${proxy} cannot connect to the peer (${answer})`, { proxy: 'cannot-connect' })
+      : new DialError(`${proxy} refuses to connect to the peer (${answer})`, { proxy: 'refuses' })
   }
 }

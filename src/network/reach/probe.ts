@@ -7,8 +7,15 @@ import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { Libp2p } from 'libp2p'
 import { type PeerId, peerId } from '../../base/ids.js'
 import { isByKey } from '../../protocol/ports/paths.js'
-import type { AddressProbe, DialBackResult, Echo, Introduction, Probe } from '../../protocol/ports/probe.js'
-import { anotherPeerAnswers, asError, dialFailure, messageOf } from '../errors.js'
+import type {
+  AddressProbe,
+  DialBackResult,
+  DialFailure,
+  Echo,
+  Introduction,
+  Probe,
+} from '../../protocol/ports/probe.js'
+import { anotherPeerAnswers, asError, diagnosed, messageOf } from '../errors.js'
 import { ECHO_PROTOCOL } from '../flow/budget.js'
 import type { Meter } from '../flow/meter.js'
 import { waitForRoom } from '../flow/streams.js'
@@ -86,16 +93,20 @@ export class NetworkProbe implements Probe {
       }
     } catch (error) {
       const ms = ended()
-      const reason = timeout.aborted ? `nobody answered within ${timeoutMs / 1000} s` : dialFailure(error)
+      const failure: DialFailure = timeout.aborted
+        ? { reason: `nobody answered within ${timeoutMs / 1000} s` }
+        : diagnosed(error)
+      const { reason, proxy } = failure
       // After these failures, the state of the port would only mislead.
-      const isExplained = reason === anotherPeerAnswers || /^the proxy |ENETUNREACH/.test(reason)
+      const isExplained =
+        reason === anotherPeerAnswers || proxy !== undefined || reason.includes('ENETUNREACH')
       const [ip, port] = isRelayed(target) || isExplained ? [null, null] : [ipOf(target), portOf(target)]
       const state = ip === null || port === null ? null : await stateOfPort(ip, port)
       return {
         address,
         peer: null,
         kind,
-        reason,
+        ...failure,
         portAnswers: state && state === 'open',
         ...(state === 'silent' && { isSilent: true }),
         ms,

@@ -107,7 +107,7 @@ export async function examineSwarm(
 /** Why no address answered, if their errors do not say so by themselves. */
 function causeOf(calls: readonly AddressProbe[], isTicket: boolean): Problem | null {
   const addresses = calls.map(({ address }) => address)
-  const failures = new Map(calls.map(({ address, reason }) => [address, reason]))
+  const failures = new Map(calls.map((call) => [call.address, call]))
   if (addresses.some(isByKey)) return causeOfFailures(addresses, failures)
   const isReplaced = isTicket && calls.some(({ reason }) => reason === anotherPeerAnswers)
   return (

@@ -3,6 +3,7 @@
 import { networkInterfaces } from 'node:os'
 import { anotherPeerAnswers } from '../../network/errors.js'
 import { isLoopbackOnly } from '../../protocol/ports/paths.js'
+import type { DialFailure } from '../../protocol/ports/probe.js'
 import type { Problem } from '../doctor/facts.js'
 
 export const hostOf = (address: string): string => address.split('/')[2]
@@ -21,14 +22,16 @@ export function onOtherMachines(addresses: readonly string[]): readonly string[]
  */
 export function endedRunProblem(
   addresses: readonly string[],
-  failures: ReadonlyMap<string, string>,
+  failures: ReadonlyMap<string, DialFailure>,
 ): Problem | null {
   const elsewhere = onOtherMachines(addresses)
   const failedWith = (reason: string) =>
     (elsewhere.length > 0 ? elsewhere : addresses).find((address) => {
-      const failure = failures.get(address) ?? ''
+      const failure = failures.get(address)
       // The failure of a relay or a proxy says nothing about the run.
-      return failure.includes(reason) && !address.includes('/p2p-circuit') && !failure.includes('the proxy')
+      return (
+        failure?.reason.includes(reason) && failure.proxy === undefined && !address.includes('/p2p-circuit')
+      )
     })
   const replaced = failedWith(anotherPeerAnswers)
   if (replaced !== undefined)

@@ -3,10 +3,12 @@
 import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { UserError } from '../../base/user-error.js'
+import { diagnosed } from '../../network/errors.js'
 import { causeOfFailures, causes } from '../../network/internet/causes.js'
 import { isOnOtherPrivateNetwork } from '../../network/reach/paths.js'
 import type { Hello, JoinAnswer, Mesh } from '../../protocol/ports/mesh.js'
 import { isByKey, unansweredRemedy } from '../../protocol/ports/paths.js'
+import type { DialFailure } from '../../protocol/ports/probe.js'
 import { type Genesis, originOf, parseGenesis } from '../../protocol/swarmfile/genesis.js'
 import { versionMismatch } from '../../protocol/wire/envelope.js'
 import type { Problem } from '../doctor/facts.js'
@@ -39,7 +41,10 @@ export interface DiscoveredRun {
 
 /** Searches for the run, and records failures for the notices along the way and the final error. */
 export class RunSearch {
+  /** What went wrong with each address or peer, as the final error lists it. */
   readonly #failures = new Map<string, string>()
+  /** Why each address could not be reached, from which a remedy is chosen. */
+  readonly #failedDials = new Map<string, DialFailure>()
   #resolve: (found: DiscoveredRun) => void = () => {}
   #reject: (error: Error) => void = () => {}
   readonly #found = new Promise<DiscoveredRun>((resolve, reject) => {
@@ -124,6 +129,7 @@ export class RunSearch {
         return this.greet(mesh, this.#called)
       } catch (error) {
         this.#failures.set(address, (error as Error).message)
+        this.#failedDials.set(address, diagnosed(error))
         if (error instanceof UserError && error.kind === 'usage') return this.#reject(error)
         this.#explainHome(false)
         if (this.#isLate && isByKey(address)) this.#giveUpIfEnded(mesh)
@@ -210,7 +216,7 @@ export class RunSearch {
     const isLost = (address: string) =>
       this.#failures.has(address) || (late && isOnOtherPrivateNetwork(address))
     if (this.#over || this.#explainedHome || this.#asked.size > 0) return
-    const byKey = causeOfFailures(bootstrap, this.#failures)
+    const byKey = causeOfFailures(bootstrap, this.#failedDials)
     if (byKey === null && !bootstrap.every(isLost)) return
     // The next attempt at a hole often succeeds.
     if (byKey === causes.noHole) return
@@ -230,7 +236,7 @@ export class RunSearch {
   #noWayOut(): Problem | null {
     const { bootstrap } = this.options
     if (this.#called !== null) return null
-    return (bootstrap.some(isByKey) ? causeOfFailures : noWayOutProblem)(bootstrap, this.#failures)
+    return (bootstrap.some(isByKey) ? causeOfFailures : noWayOutProblem)(bootstrap, this.#failedDials)
   }
 
   #notice(mesh: Mesh): void {
@@ -256,7 +262,7 @@ export class RunSearch {
     const { run, swarm, bootstrap } = this.options
     if (run === null || swarm !== null || this.#asked.size > 0 || this.#called !== null) return null
     // The ticket's other addresses may belong to any machine in this home.
-    return (bootstrap.some(isByKey) ? causeOfFailures : endedRunProblem)(bootstrap, this.#failures)
+    return (bootstrap.some(isByKey) ? causeOfFailures : endedRunProblem)(bootstrap, this.#failedDials)
   }
 
   /** @param totalMs how long the search will have lasted when this wait is over */

@@ -2,8 +2,29 @@
 import type { PeerId } from '../../base/ids.js'
 import type { PathKind } from './paths.js'
 
+/** A recognized reason why a peer cannot be reached by its key, and what its user can do about it. */
+export interface Cause {
+  readonly what: string
+  readonly remedy: string
+  /** Set if the trouble is with this machine's own way to the DHT, so that no other member would be reached either. */
+  readonly isHere?: boolean
+}
+
+/** What skein knows about a failed dial besides its message. */
+export interface Diagnosis {
+  /** How the HTTP proxy was in the way, if it was. */
+  readonly proxy?: 'needs-login' | 'refuses' | 'cannot-connect' | 'unusable'
+  /** Why an address by key failed, if that is known. */
+  readonly byKey?: Cause
+}
+
+/** Why an address could not be reached. */
+export interface DialFailure extends Diagnosis {
+  readonly reason: string
+}
+
 /** The result of dialling one address, whether or not its peer is already connected. */
-export interface AddressProbe {
+export interface AddressProbe extends DialFailure {
   readonly address: string
   /** The peer that answered; null if none did. */
   readonly peer: PeerId | null

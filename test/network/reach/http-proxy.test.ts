@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { createServer, get } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { multiaddr } from '@multiformats/multiaddr'
-import { messageOf } from '../../../src/network/errors.js'
+import { diagnosed, messageOf } from '../../../src/network/errors.js'
 import { ProxyTunnel, proxyFor } from '../../../src/network/reach/http-proxy.js'
 import { endedRunProblem } from '../../../src/peer/join/ended-run.js'
 import { noWayOutProblem } from '../../../src/peer/join/no-way-out.js'
@@ -57,7 +57,7 @@ describe('A tunnel through a proxy', () => {
     const request = get(`http://127.0.0.1:${port}`, { agent: tunnel.agent })
     const failure = once(request, 'response')
       .catch((error) => error)
-      .then((error) => new Map([[four, messageOf(tunnel.abandon(error))]]))
+      .then((error) => new Map([[four, diagnosed(tunnel.abandon(error))]]))
     return { tunnel, failure }
   }
 

@@ -6,7 +6,7 @@ import { endedRunProblem } from '../../../src/peer/join/ended-run.js'
 describe('A refused connection', () => {
   const [own, other] = ['/ip4/127.0.0.1/tcp/4001', '/ip4/203.0.113.5/tcp/4001']
   const told = (addresses: string[], refused: string) =>
-    endedRunProblem(addresses, new Map([[refused, 'connect ECONNREFUSED']]))?.what
+    endedRunProblem(addresses, new Map([[refused, { reason: 'connect ECONNREFUSED' }]]))?.what
 
   it("means that the run has ended, if it comes from the ticket's machine", () => {
     assert.equal(
