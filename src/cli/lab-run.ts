@@ -1,7 +1,9 @@
 // Carries out the runs of a sweep in child processes, either with `skein up` or in virtual time.
+
 import { UserError } from '../base/user-error.js'
 import type { Run } from '../lab/experiments/run.js'
 import type { ExecuteRun, RunFiles } from '../lab/experiments/run-sweep.js'
+import { assignment } from '../protocol/swarmfile/assignments.js'
 import { isPrivate } from '../protocol/swarmfile/private.js'
 import { group } from '../protocol/swarmfile/unvalidated.js'
 import { afterRecord } from '../views/state/fold.js'
@@ -57,7 +59,7 @@ function hostArguments({ swarm, written }: Run, { hosts }: LabRunContext): reado
     '--in-lab',
     '--hosts',
     hosts.join(','),
-    ...(waitsForAll ? ['--set', `run.startPeers=${swarm.peers.length}`] : []),
+    ...(waitsForAll ? ['--set', assignment('run.startPeers', swarm.peers.length)] : []),
   ]
 }
 

@@ -8,6 +8,7 @@ import { LabFolder } from '../../src/lab/experiments/folder.js'
 import { Plan } from '../../src/lab/experiments/plan.js'
 import type { Run } from '../../src/lab/experiments/run.js'
 import type { RunFiles } from '../../src/lab/experiments/run-sweep.js'
+import { SwarmDocument } from '../../src/protocol/swarmfile/document.js'
 import { parseSweep } from '../../src/protocol/swarmfile/parse-sweep.js'
 import { small } from '../protocol/swarmfile/swarm-files.js'
 import { script, Workplace, withFakes } from './processes.js'
@@ -24,7 +25,9 @@ describe('A run for real', () => {
   after(() => place.remove())
 
   it('is a swarm started by `skein up`, and reports its progress until it ends', async () => {
-    const [run] = new Plan(parseSweep(file, 'test.yaml', [], false), 'test').next(new Map()).wanted
+    const [run] = new Plan(parseSweep(new SwarmDocument(file, 'test.yaml'), false), 'test').next(
+      new Map(),
+    ).wanted
     const shares: number[] = []
     const carry = realRuns({ script: withFakes } as CommandContext, means, (_, share) => shares.push(share))
     const swarm = join(place.folder, place.swarm(['finish-a']))
@@ -37,7 +40,9 @@ describe('A run for real', () => {
 
 describe('Runs in virtual time', () => {
   const place = new Workplace()
-  const wanted = new Plan(parseSweep(file, 'test.yaml', [], false), 'test').next(new Map()).wanted
+  const wanted = new Plan(parseSweep(new SwarmDocument(file, 'test.yaml'), false), 'test').next(
+    new Map(),
+  ).wanted
   const runs = new VirtualRuns(context, means, () => {})
   let folder: LabFolder
   before(async () => {

@@ -9,6 +9,7 @@ import { measuresOf } from '../../src/lab/experiments/measures.js'
 import { Plan } from '../../src/lab/experiments/plan.js'
 import type { Row } from '../../src/lab/experiments/row.js'
 import { openSwarmFile } from '../../src/peer/swarm-source.js'
+import { SwarmDocument } from '../../src/protocol/swarmfile/document.js'
 import { parseSweep } from '../../src/protocol/swarmfile/parse-sweep.js'
 import { madeRun } from '../lab/experiments/records.js'
 import { small } from '../protocol/swarmfile/swarm-files.js'
@@ -119,7 +120,9 @@ describe('The progress of a lab', () => {
     const written: string[] = []
     const screen = { write: (text: string) => written.push(text) > 0 }
     const progress = new LabProgress(screen, '0.2.0 (beef)')
-    const [run] = new Plan(parseSweep(small, 'test.yaml', [], false), 'test').next(new Map()).wanted
+    const [run] = new Plan(parseSweep(new SwarmDocument(small, 'test.yaml'), false), 'test').next(
+      new Map(),
+    ).wanted
     const measures = measuresOf(madeRun({ losses: [5, 4] }))
     for (const version of ['0.2.0 (beef)', '0.1.0 (cafe)', null])
       progress.found(run, { ...measures, version })

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { rowAssignments } from '../../src/cli/options/row-option.js'
 import { emulationNote } from '../../src/cli/output/emulation-note.js'
 import { readSwarmFile } from '../../src/peer/swarm-source.js'
+import { SwarmDocument } from '../../src/protocol/swarmfile/document.js'
 import { parseSweep } from '../../src/protocol/swarmfile/parse-sweep.js'
 import { examplesOf } from '../../src/protocol/swarmfile/sweep.js'
 import { answer } from './answers.js'
@@ -33,7 +34,7 @@ describe('--row', () => {
     answer(['plan', 'exp.yaml', '--on-paper', '--row', ...args], { folder: place.folder })
 
   it("has the configuration of the lab's first run, under a name of its own", () => {
-    const sweep = parseSweep(text, file, [], false)
+    const sweep = parseSweep(new SwarmDocument(text, file), false)
     const [values] = examplesOf(sweep.changes({ link: '1 Mbit/s', method: 'sync' }))
     const { swarm } = sweep.configure({ ...values, 'run.seed': 7 })
     assert.deepEqual(swarmOf('1 Mbit/s, sync'), { ...swarm, name: 'exp-1-Mbit-s-sync' })

@@ -14,6 +14,7 @@ import { markdownTable, terminalTable } from '../../lab/experiments/table.js'
 import { deviceOf, type EngineOptions } from '../../peer/options/resolve.js'
 import type { GivenOptions } from '../../peer/options/table.js'
 import { openSwarmFile } from '../../peer/swarm-source.js'
+import { assignment } from '../../protocol/swarmfile/assignments.js'
 import { incomparableRun, unattendedChecks } from '../../protocol/swarmfile/checks/unattended-checks.js'
 import { virtualChecks } from '../../protocol/swarmfile/checks/virtual-checks.js'
 import { type DataLayout, layoutAssignments } from '../../protocol/swarmfile/data-layout.js'
@@ -144,8 +145,8 @@ async function lab(context: CommandContext, file: string, options: LabOptions): 
     ...(await assignmentsFrom({ ...options, from }, document, context.io)),
   ]
   const device = real ? (options.device ?? null) : deviceOf(options)
-  const text = corpus === undefined ? [] : [`run.data.corpus=${JSON.stringify(corpus)}`]
-  const sweep = parseSweep(document.text, file, [...text, ...set], quick, checksFor({ ...options, real }))
+  const text = corpus === undefined ? [] : [assignment('run.data.corpus', corpus)]
+  const sweep = parseSweep(document.with([...text, ...set]), quick, checksFor({ ...options, real }))
   // Loaded on demand, so that --help does not wait for it.
   const { checkRuns } = await import('../../lab/experiments/preflight.js')
   await withProgress(context.io, 'checking models and data', (progress) =>

@@ -5,6 +5,7 @@ import { type Resumed, withOriginalConfig } from '../../peer/join/resuming.js'
 import { withStoredFiles } from '../../peer/join/stored-files.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import { isReadyMadeEnd } from '../../peer/swarm-source.js'
+import { assignment } from '../../protocol/swarmfile/assignments.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { namedLimits } from '../../protocol/swarmfile/stop-schema.js'
@@ -44,5 +45,5 @@ export async function storedStopRule(folder: string): Promise<readonly string[]>
   const genesis = await loadGenesis(runPaths(folder).genesis)
   if (genesis === null) return []
   const stop = namedLimits(genesis.stopOfFile ?? genesis.run.stop)
-  return [`run.stop=${JSON.stringify(isReadyMadeEnd(genesis.name, stop) ? {} : stop)}`]
+  return [assignment('run.stop', isReadyMadeEnd(genesis.name, stop) ? {} : stop)]
 }

@@ -12,6 +12,7 @@ import {
   type ParsedOptions,
   whole,
 } from '../../peer/options/table.js'
+import { assignment } from '../../protocol/swarmfile/assignments.js'
 import { type DataLayout, layoutAssignments, layoutKeys } from '../../protocol/swarmfile/data-layout.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { addWebOptions, type WebOptions } from '../supervisor/live-page.js'
@@ -130,10 +131,11 @@ export function assignmentsOf({
   set,
   ...layout
 }: DataLayout & Pick<RunOptions, 'seed' | 'command' | 'set'>): readonly string[] {
-  const ofLoop = command === undefined ? [] : ['run.model={"kind":"loop"}', 'run.apart=null']
+  const ofLoop =
+    command === undefined ? [] : [assignment('run.model', { kind: 'loop' }), assignment('run.apart', null)]
   return [
     ...ofLoop,
-    ...(seed === undefined ? [] : [`run.seed=${seed}`]),
+    ...(seed === undefined ? [] : [assignment('run.seed', seed)]),
     ...layoutAssignments(layout),
     ...set,
   ]

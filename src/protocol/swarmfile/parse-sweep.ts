@@ -2,7 +2,7 @@
 
 import { sweepProblems } from './checks/sweep-checks.js'
 import { virtualChecks } from './checks/virtual-checks.js'
-import { SwarmDocument } from './document.js'
+import type { SwarmDocument } from './document.js'
 import { type Problem, problemsOf } from './issues.js'
 import { changeKey } from './overrides.js'
 import { type Checks, checked } from './parse.js'
@@ -22,7 +22,7 @@ import {
 } from './sweep.js'
 
 /**
- * Parses `text` as `parseSwarmFile` does, including its `sweep`. A file without one is a
+ * Checks a swarm file as `parseSwarmFile` does, including its `sweep`. A file without one is a
  * sweep of a single run.
  *
  * @param quick whether to apply the file's `sweep.quick`, except to keys that the assignments change
@@ -30,13 +30,10 @@ import {
  * @throws UserError of kind `config` that lists every problem of every configuration with its line
  */
 export function parseSweep(
-  text: string,
-  source: string,
-  assignments: readonly string[],
+  document: SwarmDocument,
   quick: boolean,
   extraChecks: Checks = virtualChecks,
 ): Sweep {
-  const document = new SwarmDocument(text, source, assignments)
   const whole = readSweep(document.value, document.written, extraChecks)
   document.refuseIfAny(whole.problems)
   const isSet = (key: string) => quick && document.setPaths.some((path) => overlap(key, dotted(path)))

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
 import { packageRoot } from '../../../src/base/node/package-root.js'
 import { outerOptimizerNames } from '../../../src/protocol/outer/optimizer.js'
+import { SwarmDocument } from '../../../src/protocol/swarmfile/document.js'
 import { parseSwarmFile } from '../../../src/protocol/swarmfile/parse.js'
 import { parseSweep } from '../../../src/protocol/swarmfile/parse-sweep.js'
 import { isOfLanguage } from '../../../src/training/model/config.js'
@@ -32,7 +33,10 @@ describe('Swarm files in the docs', () => {
         .slice(0, 80)
         .replaceAll('\n', ' ')}`, () => {
         assert.doesNotThrow(
-          () => (/^sweep:/m.test(file) ? parseSweep(file, page, [], false) : parseSwarmFile(file, page)),
+          () =>
+            /^sweep:/m.test(file)
+              ? parseSweep(new SwarmDocument(file, page), false)
+              : parseSwarmFile(file, page),
           file,
         )
       })

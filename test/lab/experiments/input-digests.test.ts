@@ -4,13 +4,14 @@ import { mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { InputDigests } from '../../../src/lab/experiments/input-digests.js'
 import { Plan } from '../../../src/lab/experiments/plan.js'
+import { SwarmDocument } from '../../../src/protocol/swarmfile/document.js'
 import { parseSweep } from '../../../src/protocol/swarmfile/parse-sweep.js'
 import { withFolder } from '../../peer/store/folders.js'
 import { small } from '../../protocol/swarmfile/swarm-files.js'
 
 describe('A run with its own dataset', () => {
   const keyOn = (corpus: string): string => {
-    const sweep = parseSweep(small, 'test.yaml', [`run.data.corpus=${corpus}`], false)
+    const sweep = parseSweep(new SwarmDocument(small, 'test.yaml', [`run.data.corpus=${corpus}`]), false)
     return new Plan(sweep, 'test').next(new Map()).wanted[0].key
   }
 

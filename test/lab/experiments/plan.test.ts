@@ -5,11 +5,13 @@ import { Plan } from '../../../src/lab/experiments/plan.js'
 import { type Row, rowsOf } from '../../../src/lab/experiments/row.js'
 import type { Run } from '../../../src/lab/experiments/run.js'
 import { legend } from '../../../src/lab/experiments/table.js'
+import { SwarmDocument } from '../../../src/protocol/swarmfile/document.js'
 import { parseSweep } from '../../../src/protocol/swarmfile/parse-sweep.js'
 import { small } from '../../protocol/swarmfile/swarm-files.js'
 import { madeRun } from './records.js'
 
-const parsed = (sweep: string) => parseSweep(`${small}sweep:\n${sweep}`, 'test.yaml', [], false)
+const parsed = (sweep: string) =>
+  parseSweep(new SwarmDocument(`${small}sweep:\n${sweep}`, 'test.yaml'), false)
 
 /** Completes a sweep with made-up results, and returns what ran at each turn. */
 function carriedOut(sweep: ReturnType<typeof parsed>, measure: (run: Run) => Measures) {

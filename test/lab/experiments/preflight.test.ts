@@ -1,13 +1,17 @@
 // Everything that a sweep needs is checked before its first run starts.
 import assert from 'node:assert/strict'
 import { checkRuns } from '../../../src/lab/experiments/preflight.js'
+import { SwarmDocument } from '../../../src/protocol/swarmfile/document.js'
 import { parseSweep } from '../../../src/protocol/swarmfile/parse-sweep.js'
 import { four } from './trials.js'
 
 describe('The preflight check of a sweep', () => {
   const look = (vary: string) =>
     checkRuns(
-      parseSweep(`${four}sweep: { vary: { size: { usual: {}, ${vary} } } }\n`, 'x.yaml', [], false),
+      parseSweep(
+        new SwarmDocument(`${four}sweep: { vary: { size: { usual: {}, ${vary} } } }\n`, 'x.yaml'),
+        false,
+      ),
       'x.yaml',
     )
 
@@ -15,7 +19,7 @@ describe('The preflight check of a sweep', () => {
 
   it('reports the progress of reading the text, and then of tokenizing it', async () => {
     const told = new Map<string, number>()
-    const sweep = parseSweep(four, 'x.yaml', [], false)
+    const sweep = parseSweep(new SwarmDocument(four, 'x.yaml'), false)
     await checkRuns(sweep, 'x.yaml', (share, doing) => told.set(doing, share))
     assert.deepEqual([...told.keys()], ['reading the dataset', 'tokenizing the dataset'])
     assert.equal(told.get('reading the dataset'), 1)

@@ -7,15 +7,17 @@ import { type ErrorKind, UserError } from '../../../src/base/user-error.js'
 import { LabFolder } from '../../../src/lab/experiments/folder.js'
 import type { Run } from '../../../src/lab/experiments/run.js'
 import { type ExecuteRun, runSweep } from '../../../src/lab/experiments/run-sweep.js'
+import { SwarmDocument } from '../../../src/protocol/swarmfile/document.js'
 import { parseSweep } from '../../../src/protocol/swarmfile/parse-sweep.js'
 import { withFolder } from '../../peer/store/folders.js'
 import { small } from '../../protocol/swarmfile/swarm-files.js'
 import { madeRun } from './records.js'
 
 const sweep = parseSweep(
-  `${small}sweep: { seeds: [1, 2], vary: { H: { short: {}, long: { run.localSteps: 50 } } } }\n`,
-  'test.yaml',
-  [],
+  new SwarmDocument(
+    `${small}sweep: { seeds: [1, 2], vary: { H: { short: {}, long: { run.localSteps: 50 } } } }\n`,
+    'test.yaml',
+  ),
   false,
 )
 

@@ -1,6 +1,7 @@
 // The ready-made swarms in peers/.
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
+import { SwarmDocument } from '../../../src/protocol/swarmfile/document.js'
 import { parseSwarmFile } from '../../../src/protocol/swarmfile/parse.js'
 import { parseSweep } from '../../../src/protocol/swarmfile/parse-sweep.js'
 
@@ -17,7 +18,7 @@ describe('The ready-made swarm files', () => {
 
   for (const file of files)
     it(`can be parsed, sweeps included, and are named after their file: ${file}`, () =>
-      assert.equal(`${parseSweep(text(file), file, [], false).name}.yaml`, file))
+      assert.equal(`${parseSweep(new SwarmDocument(text(file), file), false).name}.yaml`, file))
 
   it('give trio three unequal peers in two clusters', () => {
     const { run, peers } = read('trio.yaml')

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { UserError } from '../../../src/base/user-error.js'
 import { unattendedChecks } from '../../../src/protocol/swarmfile/checks/unattended-checks.js'
+import { SwarmDocument } from '../../../src/protocol/swarmfile/document.js'
 import { parseSweep } from '../../../src/protocol/swarmfile/parse-sweep.js'
 import { problemsWith, small } from './swarm-files.js'
 
@@ -22,7 +23,7 @@ sweep:
       dylu: {}
 `
 const parsed = (text = sweep, assignments: readonly string[] = [], quick = false) =>
-  parseSweep(text, 'test.yaml', assignments, quick)
+  parseSweep(new SwarmDocument(text, 'test.yaml', assignments), quick)
 
 function problemsOf(text: string, assignments: readonly string[] = []): string {
   try {
@@ -254,7 +255,8 @@ describe('A sweep', () => {
     it(`is refused with ${what}`, () => assert.match(problemsOf(text), expected))
 
   it('of real processes allows partitions in hierarchical runs and missing links, unlike virtual time', () => {
-    const real = (more: string) => parseSweep(small + more, 'test.yaml', [], false, unattendedChecks)
+    const real = (more: string) =>
+      parseSweep(new SwarmDocument(small + more, 'test.yaml'), false, unattendedChecks)
     const file = 'run: { hierarchy: {} }\nfaults: {}\nlinks: [{ within: a, bytesPerSecond: 9 }]'
     assert.match(problemsOf(small + file), /faults\.partitions is 3/)
     assert.equal(real(file).settings.length, 1)

@@ -1,4 +1,5 @@
 // `skein bench peers`: in every round and on every line, each contestant in turn trains to the target loss.
+
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -10,6 +11,7 @@ import { dataShape, loadDataset } from '../../../peer/dataset/dataset.js'
 import { readSwarmFile } from '../../../peer/swarm-source.js'
 import { stepCost } from '../../../protocol/inner/muon-work.js'
 import { createDataLoader } from '../../../protocol/inner/reading.js'
+import { assignment } from '../../../protocol/swarmfile/assignments.js'
 import { secondsPerStep } from '../../../protocol/swarmfile/devices.js'
 import type { SwarmFile } from '../../../protocol/swarmfile/schema.js'
 import { describeModel } from '../../../training/engine/torch/torch-engine.js'
@@ -127,9 +129,9 @@ async function lookForTorch({ only, python }: PeersBench, signal: AbortSignal) {
 function jobSettings(corpus: string | undefined): string[] {
   const { run, devices } = readSwarmFile(readyMade('race'), [])
   return [
-    `run.model=${JSON.stringify(run.model)}`,
-    `devices.secondsPerStep=${JSON.stringify(devices.secondsPerStep)}`,
-    ...(corpus === undefined ? [] : [`run.data.corpus=${JSON.stringify(corpus)}`]),
+    assignment('run.model', run.model),
+    assignment('devices.secondsPerStep', devices.secondsPerStep),
+    ...(corpus === undefined ? [] : [assignment('run.data.corpus', corpus)]),
   ]
 }
 
@@ -146,8 +148,8 @@ function programOf(
   // It is validated about as often as the others.
   const set = [
     ...jobSettings(corpus),
-    `run.stop={ steps: ${length} }`,
-    `run.validation.everyVersions=${peers.length === 1 ? 1 : 4}`,
+    assignment('run.stop', { steps: length }),
+    assignment('run.validation.everyVersions', peers.length === 1 ? 1 : 4),
   ]
   return () => new SkeinProgram({ script, file, peers, set })
 }

@@ -51,7 +51,7 @@ export async function openTorch(
   const { device, devices = device === null ? null : [device], threads, folder = temporaryFolder() } = choice
   const program = await TrainerProgram.start(trainerLaunch(null, devices, threads, folder, env)).catch(
     ({ message }: Error) => {
-      if (!message.includes('finds no GPU')) throw new UnusableEngine(broken.start, message, otherBuilds)
+      if (!message.includes('NoGpuError')) throw new UnusableEngine(broken.start, message, otherBuilds)
       const why = `found no GPU ${devices}`
       throw new UnusableEngine(why, `PyTorch ${why}`, 'choose another with --device, or omit it')
     },

@@ -30,6 +30,10 @@ def gpu_count() -> int:
     return torch.cuda.device_count() if torch.cuda.is_available() else 0
 
 
+class NoGpuError(RuntimeError):
+    """The requested GPU does not exist. The peer recognizes this exception by its name."""
+
+
 def open_device(needs_gpu: bool) -> torch.device:
     """Under torchrun, this also joins the group. In PyTorch, `cuda` includes AMD's GPUs."""
     is_group = is_rank()
@@ -42,7 +46,7 @@ def open_device(needs_gpu: bool) -> torch.device:
             free, total = torch.cuda.mem_get_info(device)
             torch.cuda.set_per_process_memory_fraction(free / total, device)
     elif needs_gpu:
-        raise RuntimeError(f"PyTorch {torch.__version__} finds no GPU for --device")
+        raise NoGpuError(f"PyTorch {torch.__version__} finds no GPU for --device")
     else:
         # Metal has no variable that hides its GPU, so the one for CUDA applies to it too.
         is_hidden = os.environ.get("CUDA_VISIBLE_DEVICES") == "-1"
