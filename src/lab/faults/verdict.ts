@@ -251,20 +251,12 @@ const versionIn = (record: RunRecord): number | null =>
 const maximum = (values: readonly number[]): number =>
   values.reduce((most, value) => Math.max(most, value), 0)
 
-/**
- * Reasons for which a returning peer discards its ledger after a recovery: it was told, or does not know the new
- * leader.
- */
-const byForce = /after a forced recovery|names no current leader/
-
 /** The records since the recovery, without the digests of returning peers from before they learned of it. */
 function heldSinceRecovery(records: readonly RunRecord[]): readonly RunRecord[] {
   const since = sinceRecovery(records)
   const heardAt = new Map<string, number>()
-  for (const [at, record] of since.entries()) {
-    const gaveUp = record.type === 'refused' && record.what === 'own ledger'
-    if (gaveUp && byForce.test(record.reason)) heardAt.set(record.peer, at)
-  }
+  for (const [at, record] of since.entries())
+    if (record.type === 'refused' && record.isSuperseded) heardAt.set(record.peer, at)
   return since.filter(({ type, peer }, at) => type !== 'digest' || at > (heardAt.get(peer) ?? -1))
 }
 

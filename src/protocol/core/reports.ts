@@ -367,7 +367,14 @@ export type Report =
       readonly path: string
     }
   /** A peer, message, contribution or wrong state was refused. `from` is null if unknown. */
-  | { readonly type: 'refused'; readonly what: string; readonly from: string | null; readonly reason: string }
+  | {
+      readonly type: 'refused'
+      readonly what: string
+      readonly from: string | null
+      readonly reason: string
+      /** Set if this peer discards its ledger because the run has gone on without it, as after a forced recovery. */
+      readonly isSuperseded?: true
+    }
   | { readonly type: 'sample'; readonly version: Version; readonly prompt: string; readonly text: string }
   /** How a version answers a few held-out questions. Version 0 is the model that the run began with. */
   | {

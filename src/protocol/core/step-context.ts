@@ -57,10 +57,16 @@ export function report(ctx: StepContext, record: Report): void {
 }
 export const warn = (ctx: StepContext, message: string): void => report(ctx, { type: 'warning', message })
 /** Reports that something was refused, and counts it. */
-export function refuse(ctx: StepContext, what: string, from: string | null, reason: string): void {
+export function refuse(
+  ctx: StepContext,
+  what: string,
+  from: string | null,
+  reason: string,
+  more: { readonly isSuperseded?: true } = {},
+): void {
   const { refusals } = ctx.state
   change(ctx, { refusals: { ...refusals, [what]: (refusals[what] ?? 0) + 1 } })
-  report(ctx, { type: 'refused', what, from, reason })
+  report(ctx, { type: 'refused', what, from, reason, ...more })
 }
 export function send(ctx: StepContext, to: PeerId, message: Message): void {
   ctx.effects.push({ type: 'send', to, message })

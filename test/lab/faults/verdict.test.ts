@@ -250,10 +250,8 @@ describe('The verdict on a run', () => {
     const back = [started(23, 'b'), digest(23, 'b', 2)]
     assert.match(violations([...sound, ...after, ...back]).join(), /version 2 has a different theta on a/)
     const reason = 'a leads this run after a forced recovery that removed this peer as a voter'
-    const heard = at(24, 'b', { type: 'refused', what: 'own ledger', from: null, reason })
+    const heard = at(24, 'b', { type: 'refused', what: 'own ledger', from: null, reason, isSuperseded: true })
     assert.deepEqual(violations([...sound, ...after, ...back, heard]), [])
-    const found = { ...heard, reason: 'it names no current leader; joining the run again from scratch' }
-    assert.deepEqual(violations([...sound, ...after, ...back, found]), [])
     const since = digest(25, 'b', 2, 'y')
     assert.match(
       violations([...sound, ...after, ...back, heard, since]).join(),

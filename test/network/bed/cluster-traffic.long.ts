@@ -1,4 +1,4 @@
-// Counts the bytes between two labs. Heartbeats make them depend on how long a round takes, so it needs an idle machine.
+// Counts the bytes between two labs. Heartbeats make them depend a little on how long a round takes.
 
 import assert from 'node:assert/strict'
 import type { Bed } from './bed.js'

@@ -4,7 +4,7 @@ import { mock } from 'node:test'
 import { type PeerId, runId } from '../../../src/base/ids.js'
 import { sha256 } from '../../../src/base/node/sha256.js'
 import { UserError } from '../../../src/base/user-error.js'
-import { causes } from '../../../src/network/internet/causes.js'
+import { causes, failedFor } from '../../../src/network/internet/causes.js'
 import { RunSearch } from '../../../src/peer/join/joining.js'
 import type { PeerOptions } from '../../../src/peer/options/peer-options.js'
 import { Reporter } from '../../../src/peer/reporter.js'
@@ -225,7 +225,7 @@ describe('The search for a run', () => {
 
   describe('with a ticket whose machine cannot be reached by its key', () => {
     const ticket = { bootstrap: [`/hyperdht/${'A'.repeat(43)}/p2p/${alice}`], run: runIdOf(genesis, sha256) }
-    const dial = () => Promise.reject(new Error(causes.twoRandomizing.what))
+    const dial = () => Promise.reject(failedFor(causes.twoRandomizing))
     const cause = { message: causes.twoRandomizing.what }
 
     async function pass(seconds: number): Promise<void> {
@@ -268,7 +268,7 @@ describe('The search for a run', () => {
     it('keeps trying for a minute if a hole could not be punched, as the next attempt may succeed', async () => {
       const { mesh } = meshOf(
         {},
-        { dial: () => Promise.reject(new Error(causes.noHole.what)), isPunching: () => false },
+        { dial: () => Promise.reject(failedFor(causes.noHole)), isPunching: () => false },
       )
       let error: Error | undefined
       searchWith(ticket)

@@ -166,6 +166,7 @@ describe('A peer that was away until all known replicas were replaced', () => {
       /^None of the known leaders of this run .* id-stranger says that it leads now/,
     )
     assert.equal(driven.refused().at(-1)?.what, 'own ledger')
+    assert.ok(driven.of('report').some(({ report }) => report.type === 'refused' && report.isSuperseded))
     assert.equal(driven.sent(stranger, 'join')[0].log, null)
     assert.deepEqual(driven.of('forget-replica'), [], 'its data stays on disk')
     driven.from(stranger, greeting)

@@ -104,6 +104,7 @@ describe('A message from a leader', () => {
     const driven = member(true).from(third, heartbeat({ epoch: 1, term: 1 }))
     assert.equal(driven.state.replica, null)
     assert.equal(driven.refused()[0].what, 'own ledger')
+    assert.ok(driven.of('report').some(({ report }) => report.type === 'refused' && report.isSuperseded))
     driven.clear().timer('rejoin')
     assert.equal(driven.sent(third, 'join')[0].log, null)
   })

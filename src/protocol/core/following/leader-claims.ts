@@ -152,5 +152,6 @@ function enterGeneration(ctx: StepContext, from: PeerId, { epoch: generation, te
     abandonReplica(
       ctx,
       `${nameOf(ctx, from)} leads this run after a forced recovery that removed this peer as a voter`,
+      true,
     )
 }

@@ -135,7 +135,9 @@ function joinFromScratch(ctx: StepContext, stranger: PeerId): void {
   const message = `None of the known leaders of this run can be reached, but ${nameOf(ctx, stranger)} says that it leads now. Joining the run again from scratch.`
   warn(ctx, message)
   if (ctx.state.replica !== null)
-    refuse(ctx, 'own ledger', null, 'it names no current leader; joining the run again from scratch')
+    refuse(ctx, 'own ledger', null, 'it names no current leader; joining the run again from scratch', {
+      isSuperseded: true,
+    })
   change(ctx, {
     replica: null,
     installing: false,

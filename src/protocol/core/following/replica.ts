@@ -296,8 +296,14 @@ export function recoverFromSnapshot(ctx: StepContext, reason: string): void {
 }
 
 /** Deletes this replica's log and snapshots, which may contradict the run's history, and joins again from scratch. */
-export function abandonReplica(ctx: StepContext, reason: string): void {
-  refuse(ctx, 'own ledger', null, `${reason}; joining the run again from scratch`)
+export function abandonReplica(ctx: StepContext, reason: string, isSuperseded = false): void {
+  refuse(
+    ctx,
+    'own ledger',
+    null,
+    `${reason}; joining the run again from scratch`,
+    isSuperseded ? { isSuperseded } : {},
+  )
   dropRound(ctx)
   change(ctx, { replica: null, installing: false, joined: false })
   emit(ctx, { type: 'forget-replica' })
