@@ -175,8 +175,15 @@ export const lawMutants: readonly LawMutant[] = [
     rule: 'only the speeds within a cluster decide who is too slow for its team',
     law: 'it is still one worker if its steps take longer than the rounds of another',
     file: 'teams/forming.js',
-    code: 'mate.cluster === member.cluster',
-    instead: 'true',
+    code: '?? Infinity, 1000 / speed)',
+    instead: '?? Infinity)',
+  },
+  {
+    rule: 'slow machines wait for each other for half of their own round',
+    law: 'it is still one worker if its steps take longer than the rounds of another',
+    file: 'teams/forming.js',
+    code: 'Math.max(trainMs, stepMsOf(lead, id))',
+    instead: 'trainMs',
   },
   {
     rule: "a head's wait begins when its round is due",

@@ -230,12 +230,13 @@ export const teamLaws = {
   async 'a head that finishes early waits until its round is due'() {
     const changes = [{ atMs: 40_000, factor: 0.2 }]
     const devices = labsWith(({ name }) => (name === 'north-0' ? { changes } : {}))
-    const swarm = await labs(recipe, { devices }).swarm.startAll().run(90_000)
+    const separate = { ...recipe, inner: { ...inner, shareSteps: false }, stop: { minutes: 1 } }
+    const swarm = await labs(separate, { devices }).swarm.startAll().run()
     assert.deepEqual(distinct(sizesIn(swarm, 30_000)), [3])
   },
 
   async 'with overlap, machines that have time for only one step are not late'() {
-    const devices = labsWith(({ name }) => (name.endsWith('-0') ? {} : { secondsPerStep: 8 }))
+    const devices = labsWith(({ name }) => (name.endsWith('-0') ? {} : { secondsPerStep: 9 }))
     const changes = { ...recipe, inner: { ...inner, overlap: true }, replicas: 3, stop: { minutes: 3 } }
     const swarm = await labs(changes, { devices }).swarm.startAll().run()
     assert.deepEqual(distinct(sizesIn(swarm, 60_000)), [3])
