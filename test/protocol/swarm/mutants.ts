@@ -338,6 +338,14 @@ export const mutants: readonly Mutant[] = [
     reported: /^no version has followed/,
   },
   {
+    rule: 'a member that had lost its head offers it the part when they meet again',
+    seed: 93_975_451,
+    file: 'following/offering.js',
+    code: 'formerHeadFor(ctx.state, manifest)',
+    instead: 'null',
+    reported: /^no version has followed/,
+  },
+  {
     rule: "a ticket's use is committed before it is confirmed",
     seed: 3,
     file: 'leading/membership/redeeming.js',

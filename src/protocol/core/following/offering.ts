@@ -62,6 +62,16 @@ export function sendPart(ctx: StepContext, head: PeerId, manifest: Manifest): vo
 export const headFor = ({ worker: { teamRound }, connected }: PeerState, id: AssignmentId): PeerId | null =>
   teamRound?.assignment === id && connected.includes(teamRound.head) ? teamRound.head : null
 
+/**
+ * The team head that this worker had lost during a round and can reach again; null if there is none. That head may still
+ * be waiting for the part, and the leader does not fetch it while the head's round is open.
+ */
+const formerHeadFor = (
+  { worker, connected }: PeerState,
+  { assignment, staysInSite }: Manifest,
+): PeerId | null =>
+  (staysInSite ? null : connected.find((peer) => worker.baseAtHead?.[peer] === assignment)) ?? null
+
 /** Contributions without a verdict. */
 export const unsettled = ({ worker }: PeerState): readonly OwnContribution[] =>
   worker.pending.filter(({ version }) => version === null)
@@ -91,7 +101,8 @@ export function onReofferDue(ctx: StepContext): void {
   changeWorker(ctx, { reofferCount })
   for (const { manifest } of waiting) {
     const head = headFor(ctx.state, manifest.assignment)
-    if (head !== null) sendPart(ctx, head, manifest)
+    const waitingHead = head ?? formerHeadFor(ctx.state, manifest)
+    if (waitingHead !== null) sendPart(ctx, waitingHead, manifest)
     if (ctx.state.worker.collecting?.assignment === manifest.assignment) continue
     if (!manifest.staysInSite) sendToLeader(ctx, { type: 'offer', manifest })
     else if (head === null) giveUpPart(ctx, manifest)
