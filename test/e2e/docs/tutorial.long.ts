@@ -77,8 +77,7 @@ describe('The tutorial with the published model', function () {
   it('fine-tunes without a warning', async () =>
     assert.doesNotMatch(await assertPrints(train, trained), /warning/))
 
-  // A known fault: with the default weight of replay, three seeds give a drift of 0.26 to 0.27, which is above the bound.
-  it.skip('forgets little', async () =>
+  it('forgets little', async () =>
     assertDrift(await recordsOfRun(join(mine, 'runs/finetune')), bounds.alone.drift))
 
   it('answers most of the test questions', async () =>
