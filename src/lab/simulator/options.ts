@@ -35,8 +35,8 @@ export interface SimulationOptions {
   readonly stepped?: (peer: SimulatedPeer, before: PeerState, after: PeerState) => void
   /** Decides whether a finished round fails, and how; by default none do. */
   readonly sabotage?: (peer: string) => TrainerFault | null
-  /** Called for every event, for transcripts. */
-  readonly trace?: (line: TraceLine) => void
+  /** Called for every event, with the peer's state after it. */
+  readonly trace?: (line: TraceLine, state: PeerState) => void
   /** Receives the reports of peers; by default they are collected in `reports`. */
   readonly report?: (report: SimulatedReport) => void
   /** Size of a message on the wire in bytes; 0 by default. */

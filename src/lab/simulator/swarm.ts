@@ -92,7 +92,7 @@ export class SimulatedSwarm {
       decided: (peer, event, effects, state) => {
         this.events++
         this.invariants.check(peer, state)
-        options.trace?.({ at: this.clock.now, peer: peer.name, event, effects })
+        options.trace?.({ at: this.clock.now, peer: peer.name, event, effects }, state)
       },
       stepped: options.stepped ?? (() => {}),
       report: (peer, report) => {

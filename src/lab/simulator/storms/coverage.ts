@@ -3,7 +3,9 @@
 import { allVoters } from '../../../protocol/core/ledger/configuration.js'
 import type { Entry } from '../../../protocol/core/ledger/entries.js'
 import { verdictsOf } from '../../../protocol/core/ledger/entries.js'
+import type { PeerState } from '../../../protocol/core/state.js'
 import type { TraceLine } from '../options.js'
+import { RoleChanges, roles } from './role-changes.js'
 
 /** Number of occurrences by `group: what`. */
 export type Coverage = Readonly<Record<string, number>>
@@ -27,26 +29,6 @@ export const entryKinds: readonly Entry['kind'][] = [
   'finish',
 ]
 
-const roles = {
-  founded: /^it founded the run/,
-  'elected after silence': /had been silent for/,
-  'elected after a lost connection': /was unreachable/,
-  'elected where nobody led': /^there was no leader/,
-  'elected by transfer': /handed over to it/,
-  'deposed by a newer term': /^term \d+ has begun/,
-  'deposed without its voters': /^no answer from a majority of the voters/,
-  'deposed by its user': /stopped by its user/,
-  'deposed to be revoked': /^it is being revoked/,
-  'deposed as it votes no more': /^it is no longer a voter/,
-  'deposed by the majority’s state': /differs from that of the majority/,
-  'voters grew': /replicas have proved reliable/,
-  'voter replaced that was gone': /replaces a voter that disappeared/,
-  'voter replaced that left': /replaces a voter that left/,
-  'voters shrank': /there is no replica to replace/,
-  'both sets agreed': /both sets of voters have agreed/,
-  'healed after another digest': /has digest \w+ here, but \w+ on most voters/,
-} as const
-
 const happenings = [
   'snapshot installed',
   'new leader met a round in progress',
@@ -57,10 +39,11 @@ const happenings = [
   'lost as it ended the run',
 ] as const
 
-export const roleChanges: readonly string[] = [...Object.keys(roles), ...happenings]
+export const roleChanges: readonly string[] = [...roles, ...happenings]
 
 export class Counter {
   readonly #counts = new Map<string, number>()
+  readonly #roles = new RoleChanges()
 
   count(group: string, what: string, by = 1): void {
     const name = `${group}: ${what}`
@@ -68,18 +51,14 @@ export class Counter {
   }
 
   /** Counts one event of a peer. */
-  see({ event, effects }: TraceLine, leads: () => boolean): void {
+  see(line: TraceLine, state: PeerState, leads: () => boolean): void {
+    const { event, effects } = line
     if (event.type === 'snapshot-installed') this.count('role', 'snapshot installed')
     if (event.type === 'trained' && !leads()) this.count('role', 'trained while nobody led')
     if (event.type === 'trained-apart') this.count('role', 'trained apart')
-    for (const effect of effects) {
+    for (const effect of effects)
       if (effect.type === 'train-apart' && effect.mix !== null) this.count('role', 'averaged within a branch')
-      if (effect.type !== 'report') continue
-      const { report } = effect
-      if (report.type === 'leader' || report.type === 'deposed' || report.type === 'voters')
-        this.#role(report.reason)
-      if (report.type === 'refused' && report.what === 'own outer state') this.#role(report.reason)
-    }
+    for (const role of this.#roles.after(line, state)) this.count('role', role)
   }
 
   /** Counts the entries of a complete ledger. */
@@ -104,10 +83,6 @@ export class Counter {
 
   get counts(): Coverage {
     return Object.fromEntries(this.#counts)
-  }
-
-  #role(reason: string): void {
-    for (const [role, pattern] of Object.entries(roles)) if (pattern.test(reason)) this.count('role', role)
   }
 }
 

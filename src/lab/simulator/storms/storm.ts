@@ -106,8 +106,8 @@ class Storm {
       },
       // Reports are counted from the trace, so the swarm need not keep them.
       report: () => {},
-      trace: (line) => {
-        this.#counter.see(line, () => this.#swarm.leader() !== null)
+      trace: (line, state) => {
+        this.#counter.see(line, state, () => this.#swarm.leader() !== null)
         trace(line)
         const faulty = this.#hanging ?? this.#broken
         this.#progress.check(this.#state.isCalm(), faulty === null ? null : this.#swarm.peer(faulty))
