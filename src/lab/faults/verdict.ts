@@ -177,8 +177,7 @@ const settledIn = (records: readonly RunRecord[]): ReadonlySet<string> =>
 /** The assignment on which a record reports the verdict, if it does. */
 export function settledBy(record: RunRecord): string | null {
   if (record.type === 'applied' || record.type === 'expired') return record.assignment
-  if (record.type !== 'refused' || record.what !== 'contribution') return null
-  return /^(a\d+): /.exec(record.reason)?.[1] ?? null
+  return record.type === 'refused' ? (record.assignment ?? null) : null
 }
 
 /** The name of an assignment contains the index of its ledger entry. */

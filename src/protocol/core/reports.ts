@@ -374,6 +374,8 @@ export type Report =
       readonly reason: string
       /** Set if this peer discards its ledger because the run has gone on without it, as after a forced recovery. */
       readonly isSuperseded?: true
+      /** The assignment of a refused contribution. */
+      readonly assignment?: string
     }
   | { readonly type: 'sample'; readonly version: Version; readonly prompt: string; readonly text: string }
   /** How a version answers a few held-out questions. Version 0 is the model that the run began with. */

@@ -62,7 +62,7 @@ export function refuse(
   what: string,
   from: string | null,
   reason: string,
-  more: { readonly isSuperseded?: true } = {},
+  more: { readonly isSuperseded?: true; readonly assignment?: string } = {},
 ): void {
   const { refusals } = ctx.state
   change(ctx, { refusals: { ...refusals, [what]: (refusals[what] ?? 0) + 1 } })

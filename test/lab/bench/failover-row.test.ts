@@ -127,6 +127,7 @@ describe('A row of bench failover', () => {
       what: 'contribution',
       from: 'c',
       reason: 'a11: too large',
+      assignment: 'a11',
     })
     assert.deepEqual(lossesWith(contributed(13_000, 11, 'c'), refusal), ['a11 of c was refused: too large'])
   })

@@ -177,6 +177,7 @@ describe('The verdict on a run', () => {
       what: 'contribution',
       from: 'b',
       reason: 'a3: its norm is not finite',
+      assignment: 'a3',
     })
     const expired = at(11, 'b', {
       type: 'expired',

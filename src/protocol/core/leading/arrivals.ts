@@ -349,7 +349,7 @@ function isAwaited(ctx: StepContext, from: PeerId, { assignment }: Pick<Manifest
   if (resendVerdict(ctx, from, assignment)) return false
   const reason =
     open !== undefined ? `it was assigned to ${nameOf(ctx, open.worker)}` : 'there is no such open assignment'
-  refuse(ctx, 'contribution', nameOf(ctx, from), `${assignment}: ${reason}`)
+  refuse(ctx, 'contribution', nameOf(ctx, from), `${assignment}: ${reason}`, { assignment })
   const forgotten = { assignment, outcome: null, version: null }
   send(ctx, from, { type: 'settled', epoch: ctx.state.generation, term: lead.term, ...forgotten })
   return false

@@ -109,7 +109,9 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
       break
     }
     case 'refuse':
-      refuse(ctx, 'contribution', nameOf(ctx, entry.worker), `${entry.assignment}: ${entry.reason}`)
+      refuse(ctx, 'contribution', nameOf(ctx, entry.worker), `${entry.assignment}: ${entry.reason}`, {
+        assignment: entry.assignment,
+      })
       break
     case 'expire':
       // The worker itself reports why a merge turn went unused.
