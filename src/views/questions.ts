@@ -5,6 +5,8 @@ export const askLimits = { characters: 2_000, tokens: 128, minutes: 5 } as const
 
 /** The header with the owner's key. A browser lets no other origin send a custom header. */
 export const keyHeader = 'x-skein-key'
+/** Names the command within an invitation, which the page shows as code. */
+export const commandHeader = 'x-skein-command'
 
 /** A piece of the trained model's answer, or of its base's. */
 export interface AnswerPart {

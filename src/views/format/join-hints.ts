@@ -4,6 +4,8 @@ import { isLoopbackOnly, isPublicIpv6, mayBeBlocked } from '../../protocol/ports
 import { clean } from './format.js'
 import { ticketLimitsText } from './ticket-text.js'
 
+type Listening = Extract<EventRecord, { type: 'listening' }>
+
 export class JoinHints {
   #invited = false
   #warned = false
@@ -13,12 +15,14 @@ export class JoinHints {
    *
    * @param instead a command that prints the ticket, if there is no room for the ticket itself
    */
-  next(record: Extract<EventRecord, { type: 'listening' }>, instead: string | null = null): string | null {
+  next(record: Listening, instead: string | null = null): string | null {
     const { peer, ticket, addresses, allows } = record
     if (this.#invited || ticket === null || addresses.length === 0) return null
     if (!addresses.every(isLoopbackOnly)) {
       this.#invited = true
-      const join = (what: string) => `to join from another machine: skein join ${what}${filesFor(record)}`
+      const files = filesFor(record).map(([, file]) => file)
+      const using = files.length === 0 ? '' : `, using ${files.join(' and ')}`
+      const join = (what: string) => `to join from another machine: ${joinCommand(what, record)}${using}`
       const invitation =
         instead === null ? join(clean(ticket)) : `${join('TICKET')}; ${instead} prints the ticket`
       return [
@@ -44,13 +48,17 @@ export const ipv6Hint = (addresses: readonly string[]): readonly string[] =>
       ]
     : []
 
+export const joinCommand = (ticket: string, record: Listening): string =>
+  ['skein join', ticket, ...filesFor(record).map(([option]) => option)].join(' ')
+
+/** The options that a joining machine needs, each with a description of its value. */
 function filesFor({
   needsKey,
   needsModel,
   needsText,
   needsBase,
   needsProgram,
-}: Extract<EventRecord, { type: 'listening' }>): string {
+}: Listening): readonly (readonly [string, string])[] {
   const needed: readonly [boolean | undefined, string, string][] = [
     [needsKey, '--psk KEY', 'the key file of this network'],
     [needsModel, '--model FILE', 'the model file of this run'],
@@ -58,8 +66,5 @@ function filesFor({
     [needsBase, '--model FOLDER', 'a copy of the model that the run starts from'],
     [needsProgram, '-- COMMAND', 'the command of your program on that machine'],
   ]
-  const files = needed.filter(([isNeeded]) => isNeeded)
-  if (files.length === 0) return ''
-  const options = files.map(([, option]) => option).join(' ')
-  return ` ${options}, using ${files.map(([, , file]) => file).join(' and ')}`
+  return needed.flatMap(([isNeeded, ...file]) => (isNeeded ? [file] : []))
 }

@@ -4,8 +4,15 @@ import { randomBytes } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { text } from 'node:stream/consumers'
 import type { RecordOf } from '../../protocol/records.js'
-import { JoinHints } from '../format/join-hints.js'
-import { type AnswerPart, type AskModel, askLimits, ownerOnly, problemText } from '../questions.js'
+import { JoinHints, joinCommand } from '../format/join-hints.js'
+import {
+  type AnswerPart,
+  type AskModel,
+  askLimits,
+  commandHeader,
+  ownerOnly,
+  problemText,
+} from '../questions.js'
 import { isOwner, refuse } from './access.js'
 
 /** In UTF-8, for each unit of a string's length. */
@@ -16,19 +23,24 @@ export class OwnerRoutes {
   readonly key = randomBytes(16).toString('base64url')
   readonly #hints = new JoinHints()
   #invitation = 'This peer has not issued a ticket. To get one, run skein ticket with the run folder.'
+  #command = ''
   #isAnswering = false
 
   constructor(private readonly ask: AskModel) {}
 
   listening(record: RecordOf<'listening'>): void {
-    this.#invitation = this.#hints.next(record) ?? this.#invitation
+    const invitation = this.#hints.next(record)
+    if (invitation === null) return
+    this.#invitation = invitation
+    this.#command = joinCommand(record.ticket ?? '', record)
   }
 
   async answer(request: IncomingMessage, response: ServerResponse, path: string): Promise<void> {
     if (!isOwner(request, this.key)) return refuse(response, 403, ownerOnly)
     if (request.method !== 'POST') return refuse(response, 405, 'use POST')
     response.setHeader('content-type', 'text/plain; charset=utf-8')
-    if (path === '/ticket') return void response.end(this.#invitation)
+    if (path === '/ticket')
+      return void response.setHeader(commandHeader, encodeURI(this.#command)).end(this.#invitation)
     const limits = `a question needs 1 to ${askLimits.characters} characters`
     if (!(Number(request.headers['content-length']) <= MAX_BYTES * askLimits.characters))
       return refuse(response, 413, limits)

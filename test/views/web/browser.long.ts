@@ -199,6 +199,7 @@ describe('The live page in a browser', () => {
     tell(at(17, 'anser', { type: 'listening', id: peerId('id-anser'), addresses, ticket: 'skein1abc' }))
     await page.getByText('Invite a machine').click()
     await shows('skein join skein1abc')
+    assert.equal(await page.locator('.invite code').textContent(), 'skein join skein1abc')
     await page.goto(server.urls[0])
     await shows('skein: trio')
     await shows('only for the user who started the run')

@@ -52,8 +52,8 @@ export async function requireProvider(provider: GpuProvider, device: number): Pr
   try {
     await productSpeed(provider, device, ROWS, 1)
   } catch (error) {
-    const { why, message } = simplified(error as Error)
-    throw new UnusableEngine(why, message, why.startsWith('lacks') ? withCuda : remedyFor(provider))
+    const { why, message, remedy = remedyFor(provider) } = simplified(error as Error)
+    throw new UnusableEngine(why, message, remedy)
   }
 }
 
@@ -107,13 +107,16 @@ export async function productSpeed(
 }
 
 /** Shortens ONNX Runtime's errors, which are long and start with a location in its source. */
-export function simplified({ message }: Error): Pick<UnusableEngine, 'why' | 'message'> {
+export function simplified({
+  message,
+}: Error): Pick<UnusableEngine, 'why' | 'message'> & { remedy?: string } {
   // The provider itself is there, but not a library that it needs.
   const [, missing] = /\b(lib(?!onnxruntime)[\w+-]+\.so[\d.]*): cannot open/.exec(message) ?? []
   if (missing !== undefined) {
     return {
       why: `lacks ${missing}`,
       message: `ONNX Runtime needs CUDA 13 and cuDNN 9, but finds no ${missing}`,
+      remedy: withCuda,
     }
   }
   if (/Failed to load (shared )?library/.test(message)) {

@@ -1,21 +1,30 @@
 // Shows the ticket on request, so that it is on no screenshot by accident.
 import { useState } from 'preact/hooks'
+import { commandHeader } from '../../questions.js'
 import { failureText, post } from './owner.js'
 
+const none = { text: '', command: '' }
+
 export function Invite() {
-  const [text, setText] = useState('')
+  const [{ text, command }, setInvitation] = useState(none)
   const load = () =>
     post('ticket')
-      .then((response) => response.text())
-      .catch(failureText)
-      .then(setText)
-  const [before, command, after] = text.split(/(skein join [^,\n]+)/)
+      .then(async (response) => ({
+        text: await response.text(),
+        command: decodeURI(response.headers.get(commandHeader) ?? ''),
+      }))
+      .catch((error) => ({ ...none, text: failureText(error) }))
+      .then(setInvitation)
+  const [before, after] = command === '' ? [text] : text.split(command)
   return (
-    <details class="invite" onToggle={({ currentTarget }) => (currentTarget.open ? load() : setText(''))}>
+    <details
+      class="invite"
+      onToggle={({ currentTarget }) => (currentTarget.open ? load() : setInvitation(none))}
+    >
       <summary>Invite a machine</summary>
       <p>
         {before}
-        <code>{command}</code>
+        {after !== undefined && <code>{command}</code>}
         {after}
       </p>
     </details>
