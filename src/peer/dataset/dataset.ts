@@ -28,6 +28,7 @@ import type { Tokenizer } from '../../data/tokenizer.js'
 import { sampleConversations } from '../../protocol/inner/conversations.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
+import type { FactKind } from '../../protocol/recipe/fitting.js'
 import type { DataManifest, Genesis, Packing } from '../../protocol/swarmfile/genesis.js'
 import { canHaveStages } from '../../protocol/swarmfile/genesis.js'
 import { sourcesOf } from '../../protocol/swarmfile/mixture.js'
@@ -49,8 +50,8 @@ export interface Dataset {
   readonly manifest: DataManifest
   /** The number of rows that hold about `inner.batch` conversations. */
   readonly rowsPerStep?: number
-  /** Whether the conversations of a new run ask for each answer in several wordings. */
-  readonly hasFacts?: boolean
+  /** Set if the conversations of a new run ask for each answer in several wordings. */
+  readonly facts?: FactKind
   /** Where the data came from, for messages. */
   readonly source: string
   /** Whether only the lengths are known, as on a peer that does not train. */
@@ -139,7 +140,7 @@ export async function loadDataset(
     tokens: { ...tokens, packing },
     manifest: { ...manifest, packing, ...(look.chats && { chats: look.chats }) },
     rowsPerStep: fit.batch,
-    ...(answers === 'facts' && { hasFacts: true }),
+    ...((answers === 'similar facts' || answers === 'varied facts') && { facts: answers }),
   }
 }
 

@@ -71,7 +71,7 @@ export function fittedRun(
   launch: Launch = {},
   weightGain?: number,
 ): RunConfig {
-  const { tokens, rowsPerStep, ensureShard, stream } = dataset
+  const { tokens, rowsPerStep, ensureShard, stream, facts } = dataset
   const isSmall = tokens.train.length < smallText && (ensureShard ?? stream) === undefined
   const run = fitToDataset(withDocumentEnd(written, dataset), {
     tokens,
@@ -80,6 +80,7 @@ export function fittedRun(
     isTimed: launch.isTimed,
     machines: machinesOf(written, launch),
     weightGain,
+    facts,
     context: predictionsOf(written.model),
   })
   if (isSmall) checkShards(dataset, run.data.shards)
@@ -89,7 +90,7 @@ export function fittedRun(
     { run: withOverlap(run, parameters), parameters, tokensPerStep },
     epochPlan,
     tokens.packing,
-    dataset.hasFacts,
+    facts !== undefined,
   )
   const isPretraining = run.warmStart === undefined && tokens.packing === undefined
   return isPretraining ? withPretrainingPlan(fitted, parameters, launch, tokens.train.length) : fitted

@@ -6,7 +6,7 @@ import type { TokenSplit } from '../ports/trainer.js'
 import { allows, obstacleTo, remedyFor } from '../swarmfile/combinations.js'
 import { type FittedValues, withValues } from '../swarmfile/fitted.js'
 import type { Packing } from '../swarmfile/genesis.js'
-import { innerSchema, replayWeight } from '../swarmfile/inner-schema.js'
+import { innerSchema, replayWeight, replayWeightForVariedFacts } from '../swarmfile/inner-schema.js'
 import { isPrivate } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import { isFineTune, recipeChooses, trainsClassifier } from './choices.js'
@@ -24,6 +24,9 @@ const defaults = innerSchema.parse({})
 export const warmupFor = (steps: number, maxSteps = defaults.warmupSteps): number =>
   Math.min(maxSteps, Math.ceil(warmupShare * steps))
 
+/** The answers of `similar facts` follow a few templates, and those of `varied facts` are free sentences, as in an FAQ. */
+export type FactKind = 'similar facts' | 'varied facts'
+
 interface DatasetFacts {
   readonly tokens: TokenSplit
   /** The batch size in rows, if packing has determined it. */
@@ -37,6 +40,7 @@ interface DatasetFacts {
   readonly weightGain?: number
   /** The number of machines that are expected to train. */
   readonly machines?: number
+  readonly facts?: FactKind
 }
 
 /**
@@ -46,7 +50,7 @@ interface DatasetFacts {
  */
 export function fitToDataset(
   written: RunConfig,
-  { tokens, rowsPerStep, isSmall, context, isTimed, weightGain, machines }: DatasetFacts,
+  { tokens, rowsPerStep, isSmall, context, isTimed, weightGain, machines, facts }: DatasetFacts,
 ): RunConfig {
   const { packing } = tokens
   // A small dataset gets a single shard. A round never leaves its shard, so in a tiny one it would
@@ -54,13 +58,16 @@ export function fitToDataset(
   const usesOneShard =
     isSmall && recipeChooses(written, 'data.shards') && (packing ?? written.stop.epochs) !== undefined
   const batch = rowsPerStep ?? (isTimed ? written.inner.batch : batchSizeForText(written, tokens, context))
+  const optimizer = chooseAdapterOptimizer(written, packing, batch, weightGain, machines)
+  const forgetsMore = facts === 'varied facts' && optimizer['inner.method'] === 'muon'
+  const replay = forgetsMore ? replayWeightForVariedFacts : replayWeight
   return withValues(written, {
     'inner.minLearningRate': fitMinLearningRate(written),
     ...(usesOneShard && { 'data.shards': 1 }),
     'inner.batch': batch,
-    ...chooseAdapterOptimizer(written, packing, batch, weightGain, machines),
+    ...optimizer,
     ...chooseSplitAndOverlap(written, packing),
-    ...(choosesReplay(written) && { 'inner.replay': packing?.labels ? 0 : replayWeight }),
+    ...(choosesReplay(written) && { 'inner.replay': packing?.labels ? 0 : replay }),
     ...(packing !== undefined && packing.context !== context && { 'model.context': packing.context }),
   })
 }

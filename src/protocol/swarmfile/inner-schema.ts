@@ -22,8 +22,10 @@ const pullSchema = z.strictObject({
     ),
 })
 
-/** What the recipe gives `replay`. A higher weight keeps no more, and facts are learned more slowly. */
+/** What the recipe gives `replay`. With answers that follow a template, a higher weight keeps no more, and can cost facts. */
 export const replayWeight = 0.3
+/** Varied answers teach a style, which spreads to other subjects. This weight was measured with Muon only. */
+export const replayWeightForVariedFacts = 0.6
 
 export const innerSchema = z.strictObject({
   method: z
@@ -85,7 +87,7 @@ export const innerSchema = z.strictObject({
     .max(100)
     .optional()
     .describe(
-      `Weight of the replay loss, which limits forgetting: the KL divergence from the base model, on conversations that the base model generates. 0 turns it off. It needs adapters on one of skein's own architectures; the recipe then sets it to ${replayWeight}, unless the answers are labels.`,
+      `Weight of the replay loss, which limits forgetting: the KL divergence from the base model, on conversations that the base model generates. 0 turns it off. It needs adapters on one of skein's own architectures; the recipe then sets it to ${replayWeight}, or ${replayWeightForVariedFacts} for varied facts with Muon, unless the answers are labels.`,
     ),
   promptDropout: decay
     .optional()

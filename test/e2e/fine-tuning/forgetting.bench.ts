@@ -1,10 +1,15 @@
 // Fine-tunes published models with the defaults on jobs that the recipe was not fitted to, and counts what they learn and
 // what they forget. Each run takes minutes, so choose among them with --fgrep.
 import assert from 'node:assert/strict'
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { packageRoot } from '../../../src/base/node/package-root.js'
 import { median } from '../../../src/base/statistics.js'
-import { GENERAL_ANSWER_TOKENS, rightAnswersIn } from '../../../src/lab/bench/finetune/general-questions.js'
+import {
+  GENERAL_ANSWER_TOKENS,
+  rightAnswersIn,
+  writeGeneralQuestions,
+} from '../../../src/lab/bench/finetune/general-questions.js'
 import { Workplace } from '../../cli/processes.js'
 import { datasetsOf, factJobs } from './fact-jobs.js'
 
@@ -47,40 +52,67 @@ describe('A default fine-tune', function () {
     return rightAnswersIn(answers)
   }
 
+  /** Fine-tunes once for each seed, and prints the counts. Returns their medians, as shares of all facts and of the base's count. */
+  async function measure(
+    model: string,
+    { train, facts, general }: ReturnType<typeof datasetsOf>,
+    seeds: readonly number[],
+  ) {
+    const factCount = facts.trim().split('\n').length
+    writeFileSync(at('train.jsonl'), train)
+    writeFileSync(at('test.jsonl'), facts + general)
+    const before = (await answersOf(`hf://${model}`, 'base')).slice(factCount)
+    const rows = []
+    for (const seed of seeds) {
+      const out = at(`run-${seed}`)
+      await skein(
+        'up',
+        'finetune',
+        '--from',
+        `hf://${model}`,
+        '--corpus',
+        at('train.jsonl'),
+        '--seed',
+        `${seed}`,
+        '--out',
+        out,
+      )
+      const right = await answersOf(out, `seed-${seed}`)
+      const after = right.slice(factCount)
+      rows.push({
+        seed,
+        facts: countOf(right.slice(0, factCount)),
+        general: countOf(after),
+        before: countOf(before),
+        same: countOf(after.map((isRight, i) => isRight && before[i])),
+      })
+    }
+    console.table(rows)
+    return {
+      facts: median(rows.map((row) => row.facts)) / factCount,
+      general: median(rows.map((row) => row.general)) / countOf(before),
+    }
+  }
+
   for (const [model, job, seeds] of trials)
     it(`of ${model} learns the ${job} and keeps its general knowledge`, async () => {
-      const { train, facts, general } = datasetsOf(factJobs[job])
-      const factCount = facts.trim().split('\n').length
-      writeFileSync(at('train.jsonl'), train)
-      writeFileSync(at('test.jsonl'), facts + general)
-      const before = (await answersOf(`hf://${model}`, 'base')).slice(factCount)
-      const rows = []
-      for (const seed of seeds) {
-        const out = at(`run-${seed}`)
-        await skein(
-          'up',
-          'finetune',
-          '--from',
-          `hf://${model}`,
-          '--corpus',
-          at('train.jsonl'),
-          '--seed',
-          `${seed}`,
-          '--out',
-          out,
-        )
-        const right = await answersOf(out, `seed-${seed}`)
-        const after = right.slice(factCount)
-        rows.push({
-          seed,
-          facts: countOf(right.slice(0, factCount)),
-          general: countOf(after),
-          before: countOf(before),
-          same: countOf(after.map((isRight, i) => isRight && before[i])),
-        })
-      }
-      console.table(rows)
-      assert.ok(median(rows.map((row) => row.facts)) >= 0.95 * factCount, 'it has not learned the facts')
-      assert.ok(median(rows.map((row) => row.general)) >= 0.9 * countOf(before), 'it has forgotten too much')
+      const { facts, general } = await measure(model, datasetsOf(factJobs[job]), seeds)
+      assert.ok(facts >= 0.95, 'it has not learned the facts')
+      assert.ok(general >= 0.9, 'it has forgotten too much')
     })
+
+  // A model-written FAQ, whose 30 answers follow no template. The model forgets more there, as docs/limits.md says.
+  it('learns the questions of a museum', async () => {
+    const read = (path: string | URL) => readFileSync(path, 'utf8')
+    const [train, test] = ['chats', 'test'].map((name) =>
+      read(new URL(`test/e2e/fine-tuning/museum/${name}.jsonl`, packageRoot)),
+    )
+    await writeGeneralQuestions(at('general.jsonl'))
+    const { facts } = await measure(
+      trials[0][0],
+      { train, facts: test, general: read(at('general.jsonl')) },
+      [1, 2, 3],
+    )
+    assert.ok(facts >= 0.85, 'it has not learned the facts')
+  })
 })

@@ -1,8 +1,10 @@
 // What the founder of a run fits to its data, and the end of a fine-tune.
 
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { peerId } from '../../../src/base/ids.js'
+import { packageRoot } from '../../../src/base/node/package-root.js'
 import { openTokens } from '../../../src/base/node/token-file.js'
 import { sum } from '../../../src/base/statistics.js'
 import { silentListener } from '../../../src/data/corpus-source.js'
@@ -102,6 +104,19 @@ describe('A new run', () => {
     assert.equal(await dropoutFor(fact, 1), undefined)
     assert.equal(await dropoutFor((i) => `It is at mill ${i}.`, 3), undefined, 'no answer recurs')
     assert.equal(await dropoutFor(fact, 3, (i) => i % 20), undefined, 'the conversations are copies')
+  })
+
+  it('doubles the weight of replay for facts with varied answers, if Muon trains on them', async () => {
+    const weightFor = async (example: string, method: string, ...set: string[]) => {
+      const text = readFileSync(new URL(`peers/data/${example}/chats.jsonl`, packageRoot), 'utf8')
+      const { swarm, dataset } = await founded(text, `run.inner.method=${method}`, ...set)
+      const { adapter } = readSwarmFile('finetune', ['run.warmStart=base']).run
+      return fittedRun({ ...swarm.run, warmStart: 'base', adapter }, dataset).inner.replay
+    }
+    assert.equal(await weightFor('lodge', 'muon'), 0.6)
+    assert.equal(await weightFor('club', 'muon'), 0.3)
+    assert.equal(await weightFor('lodge', 'adamw'), 0.3)
+    assert.equal(await weightFor('lodge', 'muon', 'run.inner.replay=0.1'), 0.1)
   })
 
   it('takes smaller batches for a few epochs over a short text, but not if a time limit replaces them', async () => {
