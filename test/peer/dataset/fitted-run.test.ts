@@ -116,7 +116,7 @@ describe('A new run', () => {
     assert.equal(await weightFor('lodge', 'muon'), 0.6)
     assert.equal(await weightFor('club', 'muon'), 0.3)
     assert.equal(await weightFor('lodge', 'adamw'), 0.3)
-    assert.equal(await weightFor('lodge', 'muon', 'run.inner.replay=0.1'), 0.1)
+    assert.equal(await weightFor('lodge', 'muon', 'run.adapter={}', 'run.inner.replay=0.1'), 0.1)
   })
 
   it('takes smaller batches for a few epochs over a short text, but not if a time limit replaces them', async () => {
