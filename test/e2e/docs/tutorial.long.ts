@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { recordsOfRun } from '../../../src/lab/report/run-records.js'
 import { type RunRecord, recordsOf } from '../../../src/protocol/records.js'
 import type { Running } from '../../cli/processes.js'
-import { assertSameDigests } from '../../peer/same-digests.js'
+import { assertSameDigests, assertSameModels } from '../../peer/same-digests.js'
 import { downloadOrSkip } from '../reference/hub.js'
 import { programOf, whyNoProgram } from '../reference/programs.js'
 import { shell } from './installed.js'
@@ -102,7 +102,11 @@ describe('The tutorial with the published model', function () {
       assert.match(recordsOf(own, 'engine')[0].reason, /^int8 products/, name)
       assert.equal(recordsOf(own, 'digest').at(-1)?.version, versions, name)
     }
-    assertSameDigests(records)
+    // The leader promotes a joiner only if the run is long enough to pay for the snapshot, which depends on the machine's load.
+    const { replica } = recordsOf(records, 'joined').findLast(({ name }) => name === 'attic')!
+    console.log(`      attic ends as a ${replica ? 'replica' : 'worker'}`)
+    if (replica) assertSameDigests(records)
+    else assertSameModels(records)
     const evaluation = await assertPrints(
       [`skein eval '${friendsRun}' --corpus test.jsonl --metric short`],
       [],
