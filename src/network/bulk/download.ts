@@ -29,6 +29,8 @@ const MAX_STREAMS = 12
 const CHUNKS_PER_DONOR = 4
 /** How long to wait before asking a busy donor again, and how often. */
 const BUSY = { pauseMs: 1_000, times: 60 } as const
+/** The same for a fellow that has yet to open its download. It does so only after this peer's answer. */
+const OPENING = { pauseMs: 200, times: 10 } as const
 /** How long nothing may arrive before the shares of fellows are requested here, and before giving up. */
 const SILENCE_MS = { shares: 10_000, most: 45_000 } as const
 /** How long a neighbour may take to connect and to hash its copy, before other clusters are asked all the same. */
@@ -45,6 +47,7 @@ const KEPT_BY_ALL: readonly BulkName['kind'][] = [
 ]
 
 type FoundAnswer = Extract<BulkAnswer, { found: true }>
+type Refusal = Extract<BulkAnswer, { found: false }>
 
 export interface DownloadParts {
   readonly self: PeerId
@@ -93,6 +96,8 @@ export class Download {
   readonly #streams = new Map<PeerId, DonorStream>()
   /** Donors and fellows that have been queued or asked. */
   readonly #known = new Set<PeerId>()
+  /** Peers that have asked this one for the content, and so are about to offer it too. */
+  readonly #downloaders = new Set<PeerId>()
   readonly #addresses = new Map<PeerId, readonly string[]>()
   readonly #failures: string[] = []
   /** Donors that were asked, and have yet to say what they hold. */
@@ -151,7 +156,8 @@ export class Download {
 
   /** Called when another peer downloads this content, too. */
   addDownloader(content: Hash, peer: PeerId): void {
-    if (this.#current?.list.name !== content || this.#known.has(peer)) return
+    if (this.#current?.list.name !== content) return
+    this.#downloaders.add(peer)
     this.#addDonor(peer, [])
   }
 
@@ -211,9 +217,12 @@ export class Download {
   async #downloadFrom(donor: PeerId): Promise<void> {
     const connection = await this.parts.connect(donor, this.#addresses.get(donor) ?? [])
     for (let times = 0; !this.#isFinished; times++) {
-      if (await this.#receiveFrom(donor, connection)) return
-      if (times >= BUSY.times) throw new Error('it was busy the whole time')
-      await pause(BUSY.pauseMs)
+      const refusal = await this.#receiveFrom(donor, connection)
+      if (refusal === null) return
+      const retry = refusal.later ? BUSY : this.#downloaders.has(donor) ? OPENING : null
+      if (retry === null || times >= retry.times)
+        throw new Error(refusal.later ? 'it was busy the whole time' : refusal.reason)
+      await pause(retry.pauseMs)
     }
   }
 
@@ -225,8 +234,8 @@ export class Download {
     if (error instanceof ProtocolViolation) this.parts.refused(donor, this.request.what, error.message)
   }
 
-  /** Downloads from a donor until everything is here. False if the donor was busy. */
-  async #receiveFrom(donor: PeerId, connection: Connection): Promise<boolean> {
+  /** Downloads from a donor until everything is here. Returns its answer if it refuses, and otherwise null. */
+  async #receiveFrom(donor: PeerId, connection: Connection): Promise<Refusal | null> {
     const { run, name, expected } = this.request
     const { meter, budget } = this.parts
     const content = this.#current?.list.name ?? expected
@@ -234,15 +243,13 @@ export class Download {
     const stream = await DonorStream.open(connection, meter, budget)
     this.#streams.set(donor, stream)
     try {
-      if (this.#isFinished) return true
+      if (this.#isFinished) return null
       const answer = await stream.ask({ run, name, content, list }, this.options.atMost ?? MAX_BYTES)
-      if (!answer.found) {
-        if (answer.later) return false
-        throw new Error(answer.reason)
-      }
+      if (!answer.found) return answer
       const active = await this.#start(answer)
-      if (this.#isFinished) return true
+      if (this.#isFinished) return null
       this.#join(donor, answer, active)
+      this.#downloaders.delete(donor)
       this.#unanswered.delete(donor)
       if (this.parts.crosses(donor)) void this.#askNeighbours(active.list)
       for (const fellow of answer.fellows) this.#addDonor(fellow.peer, fellow.addresses)
@@ -259,7 +266,7 @@ export class Download {
         },
       })
       if (!this.#isFinished) throw new Error('it ended before the download was complete')
-      return true
+      return null
     } finally {
       stream.end()
       this.#streams.delete(donor)

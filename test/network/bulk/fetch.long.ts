@@ -195,6 +195,33 @@ describe('A fetch', () => {
     assert(crossed < 1.5 * bytes.byteLength, `${crossed / bytes.byteLength} times the bytes crossed`)
   })
 
+  it('gets chunks from a fellow that had not opened its download when it was first asked', async () => {
+    const links = [{ between: ['east', 'west'] as [string, string], bytesPerSecond: 5e5, latencyMs: 0 }]
+    const [donor, first, late] = await Promise.all(
+      ['east', 'west', 'west'].map((cluster) => startPeer({ cluster, links })),
+    )
+    const bytes = payloadOf(8 * 2 ** 20)
+    donor.mesh.serve(() => bytes)
+    for (const other of [donor, late]) await join(first, other)
+    let hasBegun = false
+    let wasAsked = false
+    const progress = () => {
+      hasBegun = true
+    }
+    const fetching = first.mesh.fetch(name, [donor.mesh.self], contentName(bytes), { progress })
+    await until(() => hasBegun)
+    late.mesh.serve(() => {
+      wasAsked = true
+      return null
+    })
+    // The late peer has all but the first chunks, and reads them only after it has refused the first peer.
+    const own = bytes.slice().fill(0, 0, 8 * CHUNK_BYTES)
+    const read = (start: number, end: number) => until(() => wasAsked).then(() => own.subarray(start, end))
+    const deltaBase = () => ({ bytes: own.length, read })
+    await Promise.all([fetching, late.mesh.fetch(name, [first.mesh.self], contentName(bytes), { deltaBase })])
+    assert(late.mesh.traffic().sent.bulk > CHUNK_BYTES)
+  })
+
   it('takes only the hashes from another cluster if a neighbour has the same content', async () => {
     const [donor, neighbour, taker] = await Promise.all(
       ['east', 'west', 'west'].map((cluster) => startPeer({ cluster })),
