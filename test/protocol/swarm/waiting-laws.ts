@@ -166,6 +166,34 @@ export const waitingLaws = {
     }
   },
 
+  async 'sites that are ahead keep training while the merge of the slowest hangs'() {
+    const swarm = sites({
+      run: { ...siteRounds, apart: 'train' },
+      data: { leastTokens: 6_000 },
+      changes: { 'lab-1': { secondsPerStep: 0.5, ...hangsAt(100) } },
+    })
+    await startInTurn(swarm, ['clinic'], 0, 'lab-1')
+    await swarm.run(25_000)
+    swarm.cut('lab-1')
+    await swarm.run(100_000)
+    swarm.mend('lab-1')
+    await within(swarm, 5, () => swarm.invariants.ledger.open.some(({ merge }) => merge !== undefined))
+    for (let round = 0; round < 3; round++) await contributes(swarm, 'clinic', 10)
+  },
+
+  async 'a restarted replica catches up although no new entry is written'() {
+    const swarm = labs(
+      { outer: {}, replicas: 3, grace: 'all', dylu: false },
+      { 'south-1': { secondsPerStep: 30, role: 'worker' } },
+    )
+    await within(swarm.startAll(), 1_000, () => swarm.invariants.ledger.version >= 4)
+    await swarm.run(swarm.clock.now + 60_000)
+    swarm.start('north-1')
+    const { version } = swarm.invariants.ledger
+    await swarm.run(swarm.clock.now + 5_000)
+    assert.equal(swarm.state('north-1').replica?.applied, version)
+  },
+
   async 'a suspect that was never refused does not lose its round for lack of a control'() {
     const slow = { secondsPerStep: 30 }
     const swarm = labs({ outer: {}, dylu: false }, { 'north-0': slow, 'north-1': slow, 'south-0': slow })

@@ -95,6 +95,20 @@ export const waitingMutants: readonly LawMutant<typeof waitingLaws>[] = [
     instead: 'mergeQueue',
   },
   {
+    rule: 'no round is skipped by all sites',
+    law: 'sites that are ahead keep training while the merge of the slowest hangs',
+    file: 'sites/progress.js',
+    code: 'stepsIn(0)',
+    instead: 'planned',
+  },
+  {
+    rule: 'a restarted replica is told that its log matches',
+    law: 'a restarted replica catches up although no new entry is written',
+    file: 'leading/raft/replication.js',
+    code: 'Math.min(match, index)',
+    instead: 'match',
+  },
+  {
     rule: 'the wait for a control is limited',
     law: 'a suspect that was never refused does not lose its round for lack of a control',
     file: 'leading/watching.js',

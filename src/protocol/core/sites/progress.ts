@@ -140,14 +140,16 @@ export function stepsOfSites(
   if (level === null) return new Map()
   const largest = present[sharesOfLargest(present).indexOf(1)]
   const stride = Math.max(localSteps, largest.leastSteps) / largest.size
-  const round = { level, stride, epochs, round: ledger.window }
-  return new Map(
+  const stepsIn = (round: number) =>
     present.flatMap((site) => {
       const available = site.machines.filter(({ id }) => idle.includes(id))
-      const parts = partsWithTrial(ledger, available, stepsOfSite(site, round), site.leastSteps)
+      const due = stepsOfSite(site, { level, stride, epochs, round })
+      const parts = partsWithTrial(ledger, available, due, site.leastSteps)
       return parts.map(({ machine, steps }) => [machine.id, steps] as const)
-    }),
-  )
+    })
+  const planned = stepsIn(ledger.window)
+  // If the slowest site is unavailable and all others skip this round, the next would never come. Nobody skips round 0.
+  return new Map(planned.some(([, steps]) => steps > 0) ? planned : stepsIn(0))
 }
 
 interface MachineSteps {

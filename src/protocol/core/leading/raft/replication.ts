@@ -146,9 +146,10 @@ export function resendLost(ctx: StepContext, from: PeerId, { beat, index, held }
   const last = Math.max(match, index)
   // A new replica discards entries until it has its snapshot, and then says where its log ends.
   if (held === null && last >= replica.base.index && !isVoter(replica.configuration, from)) return
-  if (index + 1 < next) return changeProgress(ctx, from, { next: last + 1 })
-  // The replica has all entries, but its acknowledgement may have been lost. An empty `append` asks for another.
-  if (match + 1 < next) sendMissing(ctx, from, true)
+  if (last + 1 < next) return changeProgress(ctx, from, { next: last + 1 })
+  // The replica has all entries. But its acknowledgement may have been lost, or it has restarted and no longer knows
+  // that they match the leader's, so that it cannot commit them. An empty `append` settles both.
+  if (Math.min(match, index) + 1 < next) sendMissing(ctx, from, true)
 }
 
 /** Records that a replica has answered a heartbeat. The lease counts from when that heartbeat was sent. */
