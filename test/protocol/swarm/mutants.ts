@@ -256,8 +256,8 @@ export const mutants: readonly Mutant[] = [
     rule: 'a site with a small dataset skips rounds instead of taking short ones',
     seed: 56,
     file: 'sites/progress.js',
-    code: 'stepsOfSite(site, round)',
-    instead: 'stepsOfSite({ ...site, leastSteps: 1 }, round)',
+    code: 'due = stepsOfSite(site,',
+    instead: 'due = stepsOfSite({ ...site, leastSteps: 1 },',
   },
   {
     rule: 'a site that returns continues from its position in its dataset',
