@@ -83,7 +83,7 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
   ],
   [/^skein lab/, { append: '--quick --set run.stop.steps=40' }],
   [/^skein storm/, { append: '--seeds 2' }],
-  [/^(skein|cp|curl|printf) /, {}],
+  [/^(skein|cp|curl|head|printf) /, {}],
 ]
 const ruleFor = (line: string) => rules.find(([pattern]) => pattern.test(line))?.[1]
 
