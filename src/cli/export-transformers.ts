@@ -7,6 +7,7 @@ import { setupToRead, type TrainedModel } from '../peer/checkpoints/trained-mode
 import { completeExport } from '../peer/external/export-files.js'
 import { openTransformers } from '../peer/external/trained-transformers.js'
 import { writeFileAtomically } from '../peer/store/atomic.js'
+import { type Output, writeOutput } from '../peer/store/output.js'
 import { elements } from '../protocol/vectors/layout.js'
 import type { Io } from './io.js'
 import { folderUsage } from './output/export-usage.js'
@@ -16,7 +17,7 @@ import { warningOn, withProgress } from './output/progress.js'
 interface Request {
   /** The model's name in messages. */
   readonly what: string
-  readonly folder: string
+  readonly output: Output
   readonly part: 'whole' | 'adapter' | 'base'
   readonly isGguf: boolean
 }
@@ -24,7 +25,7 @@ interface Request {
 /** @returns how to use what was written @throws UserError */
 export async function exportTransformers(
   trained: TrainedModel,
-  { what, folder, part, isGguf }: Request,
+  { what, output, part, isGguf }: Request,
   io: Io,
 ): Promise<readonly string[]> {
   const { transformers: base, theta, tokenizer, template, origin = {} } = trained
@@ -43,14 +44,6 @@ export async function exportTransformers(
       `--adapter: ${what} has no adapters, as all of its weights were trained`,
       'leave out --adapter',
     )
-  await withProgress(io, `writing ${folder}`, async () => {
-    const setup = setupToRead(trained, { engine: 'auto' }, new Uint16Array())
-    const trainer = await openTransformers(base, setup, warningOn(io), true)
-    const merges = adapter !== undefined && part === 'whole'
-    await trainer.save(theta, resolve(folder), merges).finally(() => trainer.close())
-  })
-  const speech = { tokenizer, template, learnedAnswers: origin.data?.learned !== undefined }
-  for (const warning of await completeExport(base.folder, folder, speech)) warningOn(io)(warning)
   const parameters = sum(
     tensors.map(({ shape, frozen }) => (adapter && frozen === undefined ? 0 : elements(shape))),
   )
@@ -59,7 +52,18 @@ export async function exportTransformers(
     origin,
     part === 'adapter' ? 'peft' : 'transformers',
   )
-  await writeFileAtomically(join(folder, 'README.md'), [Buffer.from(card)])
+  const { folder } = output
+  await writeOutput(output, async (draft) => {
+    await withProgress(io, `writing ${folder}`, async () => {
+      const setup = setupToRead(trained, { engine: 'auto' }, new Uint16Array())
+      const trainer = await openTransformers(base, setup, warningOn(io), true)
+      const merges = adapter !== undefined && part === 'whole'
+      await trainer.save(theta, resolve(draft), merges).finally(() => trainer.close())
+    })
+    const speech = { tokenizer, template, learnedAnswers: origin.data?.learned !== undefined }
+    for (const warning of await completeExport(base.folder, draft, speech)) warningOn(io)(warning)
+    await writeFileAtomically(join(draft, 'README.md'), [Buffer.from(card)])
+  })
   if (part === 'whole') return folderUsage(what, folder, { ...trained, adapter }, origin)
   return [
     `${folder} holds the adapters of ${what}. To use them in Python:`,

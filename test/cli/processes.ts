@@ -1,4 +1,5 @@
 // Runs command lines in real processes.
+import assert from 'node:assert/strict'
 import { type ChildProcess, type ChildProcessByStdio, spawn } from 'node:child_process'
 import type { EventEmitter } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -118,6 +119,13 @@ export class Workplace {
   /** Runs `skein ARGS` here until it ends. */
   run(...args: readonly string[]): Promise<Ended> {
     return run(realMain, args, this.folder)
+  }
+
+  /** Like `run`, for a command that has to succeed. @returns what it printed */
+  async succeed(...args: readonly string[]): Promise<string> {
+    const { code, stdout, stderr } = await this.run(...args)
+    assert.equal(code, 0, stdout + stderr)
+    return stdout.trim()
   }
 
   /** Kills peers of a run in this folder, by the process ids in their status files. */

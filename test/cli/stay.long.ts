@@ -53,11 +53,7 @@ describe('A machine that joins with --stay', function () {
     )
   const stay = (name: string, ...args: string[]) =>
     place.start('join', groupTicket, '--stay', '--name', name, ...local, ...set('slowdown=10'), ...args)
-  async function succeed(...args: string[]): Promise<string> {
-    const { code, stdout, stderr } = await place.run(...args)
-    assert.equal(code, 0, stdout + stderr)
-    return stdout.trim()
-  }
+  const succeed = (...args: string[]) => place.succeed(...args)
   let groupTicket: string
   let ordinaryTicket: string
   let founder: Running

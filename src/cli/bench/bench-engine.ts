@@ -8,7 +8,7 @@ import type { Watcher } from '../../lab/bench/engine/engine-bench.js'
 import type { EngineRow, Subject } from '../../lab/bench/engine/engine-row.js'
 import { parseSize, type Size, sizeNames } from '../../lab/bench/engine/sizes.js'
 import type { BenchResult } from '../../lab/bench/result.js'
-import { writeFileAtomically } from '../../peer/store/atomic.js'
+import { writeOutputFile } from '../../peer/store/output.js'
 import { checkDevice, type EngineName, engineNames, parseEngineName } from '../../training/engine/names.js'
 import { pythonOf } from '../../training/engine/torch/installation.js'
 import { clean } from '../../views/format/format.js'
@@ -19,7 +19,7 @@ import { ProgressLine } from '../output/progress-line.js'
 import { INTERRUPTED } from '../supervisor/interrupts.js'
 import { engineTable } from './engine-table.js'
 import {
-  checkFolder,
+  checkFile,
   jsonOption,
   listOf,
   type OutputOptions,
@@ -109,10 +109,11 @@ async function benchEngine({ io }: CommandContext, options: BenchEngineOptions):
   if (python !== undefined && against === undefined) {
     throw new UserError('usage', '--python has no effect without a comparison', 'add --against torch')
   }
-  for (const path of [dump, out]) if (path !== undefined) checkFolder(path)
+  await checkFile(dump, '--dump')
+  await checkFile(out, '--out')
   if (dump !== undefined) {
     const { stepFile } = await import('../../lab/bench/engine/dump.js')
-    await writeFileAtomically(dump, [await stepFile(options.size[0])])
+    await writeOutputFile(dump, '--dump', await stepFile(options.size[0]))
     if (!json) io.stderr.write(`wrote the training step of size ${options.size[0].name} to ${dump}\n`)
   }
   const { result, interrupted } = await measure(io, options)

@@ -15,15 +15,7 @@ import type { CommandContext, ExitCode } from '../context.js'
 import { wholeNumber } from '../options/run-options.js'
 import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
 import { BenchSwarm, benchPeers, fiveVoters } from './bench-swarm.js'
-import {
-  checkFolder,
-  jsonOption,
-  left,
-  type OutputOptions,
-  printResult,
-  resultTable,
-  right,
-} from './runner.js'
+import { checkFile, jsonOption, left, type OutputOptions, printResult, resultTable, right } from './runner.js'
 
 interface BenchFailoverOptions extends OutputOptions {
   readonly kills: number
@@ -69,7 +61,7 @@ async function failover(
   { io, script }: CommandContext,
   { kills, json, out }: BenchFailoverOptions,
 ): Promise<ExitCode> {
-  if (out !== undefined) checkFolder(out)
+  await checkFile(out, '--out')
   const say = (text: string) => {
     if (!json) io.stderr.write(`${clean(text)}\n`)
   }

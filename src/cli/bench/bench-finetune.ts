@@ -11,7 +11,7 @@ import { fetchModelArgument } from '../options/model-argument.js'
 import { collect, wholeNumber } from '../options/run-options.js'
 import { INTERRUPTED } from '../supervisor/interrupts.js'
 import {
-  checkFolder,
+  checkFile,
   jsonOption,
   left,
   type OutputOptions,
@@ -83,7 +83,7 @@ async function benchFinetune(
   const { test: tests, json, out } = options
   if (options.tune && tests.length === 0)
     throw new UserError('usage', '--tune needs questions to compare the results on', 'name them with --test')
-  if (out !== undefined) checkFolder(out)
+  await checkFile(out, '--out')
   const model = await fetchModelArgument(options.from, io)
   const note = (text: string) => json || io.stderr.write(`${text}\n`)
   const watcher = {

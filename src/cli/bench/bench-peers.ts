@@ -21,7 +21,8 @@ import {
   withFinalLosses,
 } from '../../lab/bench/peers/peers-row.js'
 import type { PeersWatcher } from '../../lab/bench/peers/turns.js'
-import { writeFileAtomically } from '../../peer/store/atomic.js'
+import { usualMode, writeFileAtomically } from '../../peer/store/atomic.js'
+import { writeOutputFile } from '../../peer/store/output.js'
 import { clean, loss as nats } from '../../views/format/format.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { wholeNumber } from '../options/run-options.js'
@@ -29,7 +30,7 @@ import { ProgressLine } from '../output/progress-line.js'
 import { INTERRUPTED } from '../supervisor/interrupts.js'
 import { peersTable, rowText, turnText } from './peers-table.js'
 import {
-  checkFolder,
+  checkFile,
   jsonOption,
   listOf,
   type OutputOptions,
@@ -129,16 +130,19 @@ async function benchContestants(
 ): Promise<ExitCode> {
   const { out, into, picture, corpus, json } = options
   const { loss = DEFAULT_LOSS[corpus === undefined ? 'stories' : 'corpus'] } = options
-  const target = into ?? out
-  for (const file of [target, picture]) if (file !== undefined) checkFolder(file)
+  await checkFile(out, '--out')
+  await checkFile(picture, '--picture')
+  if (into !== undefined && !existsSync(into)) await checkFile(into, '--into')
   const remedy = 'choose a document that `skein bench peers --json` printed, or a new file'
   const earlier =
     into !== undefined && existsSync(into)
       ? withFinalLosses(readResult(into, peersResultSchema, remedy))
       : null
   const show = async (result: PeersResult) => {
-    await printResult(result, peersTable, io, { json, out: result === earlier ? undefined : target })
-    if (picture !== undefined) await writeFileAtomically(picture, [Buffer.from(await pictureOf(result))])
+    if (into !== undefined && result !== earlier)
+      await writeFileAtomically(into, [Buffer.from(`${JSON.stringify(result, null, 2)}\n`)], usualMode)
+    await printResult(result, peersTable, io, { json, out })
+    if (picture !== undefined) await writeOutputFile(picture, '--picture', await pictureOf(result))
   }
   if (options.rounds === 0) {
     if (earlier === null)

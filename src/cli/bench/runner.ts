@@ -5,7 +5,7 @@ import { InvalidArgumentError, Option } from 'commander'
 import type * as z from 'zod'
 import { UserError } from '../../base/user-error.js'
 import type { Machine } from '../../lab/bench/result.js'
-import { writeFileAtomically } from '../../peer/store/atomic.js'
+import { checkOutputFile, writeOutputFile } from '../../peer/store/output.js'
 import { bytes, clean } from '../../views/format/format.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
 import type { Io } from '../io.js'
@@ -60,9 +60,10 @@ export async function runInterruptibly<Result>(io: Io, measure: (signal: AbortSi
 }
 
 /** Checks early that the file can be written, instead of failing after minutes of measuring. */
-export function checkFolder(path: string): void {
+export async function checkFile(path: string | undefined, option: string): Promise<void> {
+  if (path === undefined) return
   const folder = dirname(path)
-  if (existsSync(folder) && statSync(folder).isDirectory()) return
+  if (existsSync(folder) && statSync(folder).isDirectory()) return checkOutputFile(path, option)
   throw new UserError(
     'storage',
     `cannot write ${path}: the folder ${folder} does not exist`,
@@ -87,7 +88,7 @@ export async function printResult<Result>(
   { json, out }: OutputOptions,
 ): Promise<void> {
   const text = `${JSON.stringify(result, null, 2)}\n`
-  if (out !== undefined) await writeFileAtomically(out, [Buffer.from(text)])
+  if (out !== undefined) await writeOutputFile(out, '--out', text)
   io.stdout.write(json ? text : `${table(result, io.stdout.columns ?? 120).join('\n')}\n`)
 }
 

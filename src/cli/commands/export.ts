@@ -3,6 +3,8 @@
 import { statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { nameOfFile } from '../../base/node/content-name.js'
+import { sha256 } from '../../base/node/sha256.js'
 import { sum } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
 import { hubModel, isHubReference } from '../../data/hub/reference.js'
@@ -14,7 +16,7 @@ import type { GgufPrecision } from '../../peer/pretrained/gguf-file.js'
 import { multimodalPrefix, writePeft } from '../../peer/pretrained/peft.js'
 import { decoderOf, writePretrained } from '../../peer/pretrained/pretrained.js'
 import { writeFileAtomically } from '../../peer/store/atomic.js'
-import { namesIn } from '../../peer/store/versioned-files.js'
+import { checkOutput, type Output, visibleNamesIn, writeOutput } from '../../peer/store/output.js'
 import { elements } from '../../protocol/vectors/layout.js'
 import { architectureOf } from '../../training/model/kinds.js'
 import type { CommandContext, ExitCode } from '../context.js'
@@ -57,7 +59,7 @@ export function addExport(program: Command, context: CommandContext, exit: (code
     )
     .option(
       '--out <dir>',
-      'new folder to write to; example: --out stories (default: the folder export in the run folder, or export-adapter or export-base, which is overwritten; NAME for hf://OWNER/NAME)',
+      'new folder to write to; example: --out stories (default: the folder export in the run folder, or export-adapter or export-base, where it replaces an unchanged earlier export; NAME for hf://OWNER/NAME)',
     )
     .addOption(
       new Option(
@@ -94,11 +96,8 @@ async function write({ io }: CommandContext, place: string, options: ExportOptio
   const isOfTransformers = ({ model }: DescribedModel) => model.kind === 'transformers'
   if (await withModel(source, isOfTransformers, checkpoint)) {
     const whole = await loadModelArgument(source, checkpoint, io)
-    const request = {
-      what: `${whole.name} of ${place}`,
-      folder: out ?? usualFolder(place, part),
-      part,
-    } as const
+    const output = await outputTo(out ?? usualFolder(place, part), await contentOf(whole.place))
+    const request = { what: `${whole.name} of ${place}`, output, part } as const
     const lines = await exportTransformers(whole, { ...request, isGguf: gguf !== undefined }, io)
     return void io.stdout.write([...lines, ''].join('\n'))
   }
@@ -126,19 +125,38 @@ async function write({ io }: CommandContext, place: string, options: ExportOptio
       `--${part}: ${what} has no adapters, as all of its weights were trained`,
       `leave out --${part}`,
     )
-  const job = { place, trained, origin, speech, folder, gguf, what, title: titleOf(place, part) }
-  const { lines, warnings } = await withProgress(io, `writing ${folder}`, (progress) =>
-    writers[part]({ ...job, stored: { ...stored, tensors: counted(stored.tensors, progress) } }),
-  )
   const parameters = architectureOf(trained.model, trained.data).layout.size
   const library = gguf !== undefined ? 'gguf' : part === 'adapter' ? 'peft' : 'transformers'
   const card =
     part === 'base'
       ? modelCard({ name, parameters, losses: { own: null, first: null } }, { base: origin.base }, library)
       : modelCard({ ...trained, parameters }, origin, library)
-  await writeFileAtomically(join(folder, 'README.md'), [new TextEncoder().encode(card)])
+  const job = { place, trained, origin, speech, folder, gguf, what, title: titleOf(place, part) }
+  // All versions of a run have the same base.
+  const version = (part === 'base' && stored.frozen?.content) || (await contentOf(trained.place))
+  const { lines, warnings } = await writeOutput(await outputTo(folder, version), async (draft) => {
+    await writeFileAtomically(join(draft, 'README.md'), [new TextEncoder().encode(card)])
+    return withProgress(io, `writing ${folder}`, (progress) =>
+      writers[part]({ ...job, draft, stored: { ...stored, tensors: counted(stored.tensors, progress) } }),
+    )
+  })
   warnings.forEach(warningOn(io))
   io.stdout.write([...lines, ''].join('\n'))
+}
+
+/** @throws UserError if the folder has files of the user that may belong to another version */
+async function outputTo(folder: string, version: string): Promise<Output> {
+  const output = { folder, name: 'export', option: '--out', version }
+  await checkOutput(output)
+  return output
+}
+
+/** A hash of a checkpoint, or of the files in a model's folder. Exports inside that folder do not count. */
+async function contentOf(place: string): Promise<string> {
+  if (!statSync(place).isDirectory()) return nameOfFile(place)
+  const paths = (await visibleNamesIn(place)).sort().map((name) => join(place, name))
+  const files = paths.filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile())
+  return sha256(Buffer.from((await Promise.all(files.map(nameOfFile))).join()))
 }
 
 /** Reports the share of all values that has been read. */
@@ -190,6 +208,8 @@ interface Job {
   readonly origin: Origin
   readonly speech: TokenConventions
   readonly folder: string
+  /** Where the files are written, before they move to the folder. */
+  readonly draft: string
   readonly gguf: GgufPrecision | undefined
   /** The model's name in messages. */
   readonly what: string
@@ -224,7 +244,7 @@ const writers: Readonly<Record<Part, (job: Job) => Promise<Written>>> = {
 
 /** @param ifRounded what it means for these tensors if the base has fewer than 16 bits */
 async function writeModel(
-  { trained, stored, origin, speech, folder, gguf, what, title }: Job,
+  { trained, stored, origin, speech, folder, draft, gguf, what, title }: Job,
   tensors: StoredModel['tensors'],
   ifRounded: string,
 ): Promise<Written> {
@@ -232,11 +252,14 @@ async function writeModel(
   const rounded = ofRoundedBase(trained, ifRounded)
   if (gguf === undefined) {
     // A base has at most 16 bits. Merged weights avoid bfloat16, which would round away much of what adapters add.
-    const warnings = await writePretrained(folder, content, speech, stored.adapters === undefined ? 32 : 16)
+    const warnings = await writePretrained(draft, content, speech, stored.adapters === undefined ? 32 : 16)
     return { lines: folderUsage(what, folder, trained, origin), warnings: [...warnings, ...rounded] }
   }
-  const written = await (await ggufWriter()).writeGgufModel(folder, content, speech, gguf, title)
-  return { lines: ggufUsage(what, title, written, trained), warnings: [...written.warnings, ...rounded] }
+  const written = await (await ggufWriter()).writeGgufModel(draft, content, speech, gguf, title)
+  return {
+    lines: ggufUsage(what, title, folder, written, trained),
+    warnings: [...written.warnings, ...rounded],
+  }
 }
 
 async function writeAdapters({
@@ -246,6 +269,7 @@ async function writeAdapters({
   origin,
   speech,
   folder,
+  draft,
   gguf,
   what,
 }: Job): Promise<Written> {
@@ -257,7 +281,7 @@ async function writeAdapters({
   const about = { what, place, baseName: base.name, trained }
   const baseFolder = usualFolder(place, 'base')
   if (gguf === undefined) {
-    const warnings = await writePeft(folder, adapters!, decoder, base, speech)
+    const warnings = await writePeft(draft, adapters!, decoder, base, speech)
     return {
       lines: multimodalPrefix(decoder)
         ? multimodalAdapterUsage(about, folder)
@@ -266,7 +290,7 @@ async function writeAdapters({
     }
   }
   const { writeGgufAdapters, ggufName } = await ggufWriter()
-  const path = await writeGgufAdapters(folder, adapters!, decoder, gguf)
+  const path = join(folder, basename(await writeGgufAdapters(draft, adapters!, decoder, gguf)))
   return { lines: adapterUsage(about, path, join(baseFolder, ggufName(gguf)), gguf), warnings: rounded }
 }
 
@@ -277,7 +301,7 @@ const ofRoundedBase = ({ adapter }: DescribedModel, consequence: string): readon
 
 /** Refuses a folder that is not empty, because the export could overwrite the user's files. */
 async function checkIsEmpty(folder: string): Promise<void> {
-  if ((await namesIn(folder)).length > 0)
+  if ((await visibleNamesIn(folder)).length > 0)
     throw new UserError(
       'usage',
       `--out ${folder}: the folder is not empty`,

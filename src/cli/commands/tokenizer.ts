@@ -8,7 +8,7 @@ import { ofArgument } from '../../data/data-error.js'
 import type { CollectedText, Text } from '../../data/text-builder.js'
 import { learnedPieces } from '../../data/tokenize.js'
 import { asText, type Tokenizer } from '../../data/tokenizer.js'
-import { writeFileAtomically } from '../../peer/store/atomic.js'
+import { checkOutputFile, writeOutputFile } from '../../peer/store/output.js'
 import { type DataLayout, layoutArguments } from '../../protocol/swarmfile/data-layout.js'
 import { clean, count } from '../../views/format/format.js'
 import { commandLine } from '../command-line.js'
@@ -50,6 +50,7 @@ export function addTokenizer(program: Command, { io }: CommandContext): void {
     .option('--out <file>', 'file to write; example: --out stories.json', 'tokenizer.json')
     .addHelpText('after', '\nExample:\n  skein tokenizer train ~/books --vocabulary 8192 --out books.json')
     .action(async (corpus: string, { vocabulary, out, ...layout }: TrainOptions) => {
+      await checkOutputFile(out, '--out')
       const { source, ...read } = await withProgress(io, `reading ${corpus}`, (reading) =>
         ofArgument(() =>
           openCorpus(
@@ -61,7 +62,7 @@ export function addTokenizer(program: Command, { io }: CommandContext): void {
       const trained = await withProgress(io, `training a tokenizer with ${vocabulary} tokens`, (progress) =>
         train(read, vocabulary, progress),
       )
-      await writeFileAtomically(out, [new TextEncoder().encode(trained.json())])
+      await writeOutputFile(out, '--out', trained.json())
       const few =
         trained.vocabulary < vocabulary ? ` instead of ${vocabulary}, as no other pair occurs twice` : ''
       const each = `${bytesPerToken(trained, read.text).toFixed(2)} bytes per token on ${clean(source)}`

@@ -1,6 +1,6 @@
 // What `skein export` prints: the commands that use what it wrote.
 
-import { dirname, join } from 'node:path'
+import { basename, join } from 'node:path'
 import { quoted } from '../../base/node/shell.js'
 import { templateOf } from '../../data/chat/template.js'
 import { plainTokens } from '../../data/special-tokens.js'
@@ -35,28 +35,32 @@ export function folderUsage(
   ]
 }
 
-/** @param title the model's name in Ollama */
-export const ggufUsage = (
+/** @param title the model's name in Ollama @param folder where the files have moved to */
+export function ggufUsage(
   what: string,
   title: string,
+  folder: string,
   { path, namedPath, quantized }: GgufExport,
   trained: DescribedModel,
-): readonly string[] => [
-  `${path} holds ${what}. To use it with llama.cpp:`,
-  `  ${llamaCommand(trained, ['-m', path])}`,
-  ...systemNote(trained.origin),
-  'With Ollama:',
-  `  ${shellCommand(['ollama', 'create', title, '-f', join(dirname(path), 'Modelfile')])}`,
-  `  ${shellCommand(['ollama', 'run', title, trained.template === null ? promptFor(trained) : QUESTION])}`,
-  ...(quantized === undefined
-    ? []
-    : [
-        "For a smaller and less accurate copy in 4 bits, with llama.cpp's quantizer:",
-        `  ${shellCommand(['llama-quantize', path, quantized.path, 'Q4_K_M'])}`,
-        `  ${shellCommand(['ollama', 'create', `${title}:q4_k_m`, '-f', quantized.modelfile])}`,
-      ]),
-  ...(namedPath === undefined ? [] : [`${namedPath} is a second name for the exported file.`]),
-]
+): readonly string[] {
+  const moved = (file: string) => join(folder, basename(file))
+  return [
+    `${moved(path)} holds ${what}. To use it with llama.cpp:`,
+    `  ${llamaCommand(trained, ['-m', moved(path)])}`,
+    ...systemNote(trained.origin),
+    'With Ollama:',
+    `  ${shellCommand(['ollama', 'create', title, '-f', moved('Modelfile')])}`,
+    `  ${shellCommand(['ollama', 'run', title, trained.template === null ? promptFor(trained) : QUESTION])}`,
+    ...(quantized === undefined
+      ? []
+      : [
+          "For a smaller and less accurate copy in 4 bits, with llama.cpp's quantizer:",
+          `  ${shellCommand(['llama-quantize', moved(path), moved(quantized.path), 'Q4_K_M'])}`,
+          `  ${shellCommand(['ollama', 'create', `${title}:q4_k_m`, '-f', moved(quantized.modelfile)])}`,
+        ]),
+    ...(namedPath === undefined ? [] : [`${moved(namedPath)} is a second name for the exported file.`]),
+  ]
+}
 
 const systemNote = (origin: Origin | undefined): readonly string[] =>
   origin?.data?.chats?.system === undefined

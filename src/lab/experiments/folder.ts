@@ -38,7 +38,8 @@ export class LabFolder {
       if (errorCode(error) === 'ENOENT') return []
       throw error
     })
-    if (found.some((name) => !name.startsWith(lockFile)) && !found.includes(requestFile))
+    const isLab = [requestFile, 'trials'].every((name) => found.includes(name))
+    if (!isLab && found.some((name) => !name.startsWith(lockFile)))
       throw new UserError(
         'storage',
         `the folder ${path} contains something other than a lab's runs`,

@@ -4,25 +4,13 @@ import { mkdir, readdir, rm, rmdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import Papa from 'papaparse'
 import { glob } from 'tinyglobby'
-import { writeFileAtomically } from '../../peer/store/atomic.js'
+import { usualMode, writeFileAtomically } from '../../peer/store/atomic.js'
 import { clean } from '../../views/format/format.js'
 import { metricNames } from './curves.js'
 import type { Subject } from './subjects.js'
 import { eventFile } from './tensorboard.js'
 
-export interface CurveFiles {
-  readonly csv: string
-  readonly tensorboard: string
-}
-
-export async function writeCurves(subjects: readonly Subject[], out: string): Promise<CurveFiles> {
-  const files = { csv: join(out, 'curves.csv'), tensorboard: join(out, 'tensorboard') }
-  await writeFileAtomically(files.csv, [Buffer.from(csvOf(subjects))])
-  await writeEvents(subjects, files.tensorboard)
-  return files
-}
-
-function csvOf(subjects: readonly Subject[]): string {
+export function csvOf(subjects: readonly Subject[]): string {
   const fields = ['run', 'seed', 'version', 'seconds', 'steps', 'tokens', ...metricNames]
   const data = subjects.flatMap(({ name, row, curves }) =>
     curves.flatMap(({ points }, at) =>
@@ -40,7 +28,7 @@ function csvOf(subjects: readonly Subject[]): string {
 }
 
 /** A running TensorBoard does not read a file twice, so files with new names replace those of an earlier report. */
-async function writeEvents(subjects: readonly Subject[], folder: string): Promise<void> {
+export async function writeEvents(subjects: readonly Subject[], folder: string): Promise<void> {
   const fileName = (time: number | '*') => `events.out.tfevents.${time}.skein-report`
   for (const old of await glob(`**/${fileName('*')}`, {
     cwd: folder,
@@ -63,7 +51,11 @@ async function writeEvents(subjects: readonly Subject[], folder: string): Promis
     for (const [at, ofSeed] of curves.entries()) {
       const place = join(folder, safe, curves.length > 1 ? `seed-${row.seeds[at]}` : '')
       await mkdir(place, { recursive: true })
-      await writeFileAtomically(join(place, fileName(Date.now())), [Buffer.concat(eventFile(ofSeed))])
+      await writeFileAtomically(
+        join(place, fileName(Date.now())),
+        [Buffer.concat(eventFile(ofSeed))],
+        usualMode,
+      )
     }
   }
 }

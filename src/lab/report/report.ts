@@ -1,16 +1,17 @@
 // Writes the report of a lab, a run or several: a self-contained page, and its plots and curves as files.
 
-import { mkdir, readdir, rm } from 'node:fs/promises'
+import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { writeFileAtomically } from '../../peer/store/atomic.js'
+import { writeOutput } from '../../peer/store/output.js'
 import { type Amount, amounts } from '../experiments/curve.js'
 import type { Row } from '../experiments/row.js'
 import { markdownTable } from '../experiments/table.js'
 import { answersSection } from './answers.js'
 import { type Chart, lossChart, type Series, stalenessChart, timelineChart, topologyChart } from './charts.js'
 import type { Comparison } from './comparison.js'
-import { type CurveFiles, writeCurves } from './curve-files.js'
+import { csvOf, writeEvents } from './curve-files.js'
 import { pngOf, printTheme, svgOf } from './draw.js'
 import { lossLine } from './losses.js'
 import { type Figure, pageOf, pageTheme } from './page.js'
@@ -19,18 +20,20 @@ import { commonSetup, type Setup } from './setup.js'
 import { speedupChart, speedupsOf } from './speedup-chart.js'
 import { readSubjects, type Subject } from './subjects.js'
 
-export interface ReportFiles extends CurveFiles {
+export interface ReportFiles {
   readonly page: string
   readonly plots: string
   /** The table of the page, in Markdown. */
   readonly table: string
+  readonly csv: string
+  readonly tensorboard: string
 }
 
 /**
  * @param about the folder of a lab or a run, complete or not, or a comparison
  * @param out folder for the report; created if it does not exist
  * @param progress called with the share of plots drawn, from 0 to 1
- * @throws UserError if there is nothing to report on
+ * @throws UserError if there is nothing to report on, or if files of the user are in the way
  */
 export async function writeReport(
   about: string | Comparison,
@@ -42,43 +45,39 @@ export async function writeReport(
   const rows = subjects.map(({ row }) => row)
   const setup = (comparison ? sharedSetup : commonSetup)(subjects.map((subject) => subject.setup))
   const charts = chartsOf(subjects)
-  const written = { page: join(out, 'report.html'), plots: join(out, 'plots'), table: join(out, 'table.md') }
-  await mkdir(written.plots, { recursive: true })
-  for (const file of await readdir(written.plots))
-    if (plotFile.test(file)) await rm(join(written.plots, file))
+  const files = new Map<string, string | Uint8Array>()
   const figures: Figure[] = []
   for (const chart of charts) {
     const svg = await svgOf(chart, printTheme)
-    await write(join(written.plots, `${chart.name}.svg`), svg)
-    await write(join(written.plots, `${chart.name}.png`), pngOf(svg))
+    files.set(join('plots', `${chart.name}.svg`), svg)
+    files.set(join('plots', `${chart.name}.png`), pngOf(svg))
     figures.push({ title: chart.title, svg: await svgOf({ ...chart, title: '' }, pageTheme) })
     progress(figures.length / charts.length)
     // Drawing blocks the thread, so other tasks get a turn between plots.
     await setImmediate()
   }
-  await write(written.table, markdownTable(rows))
+  files.set('table.md', markdownTable(rows)).set('curves.csv', csvOf(subjects))
   const answers = await Promise.all(
     typeof about === 'string'
       ? [answersSection(about)]
       : about.folders.map((folder) => answersSection(folder, `Answers of ${folder}`)),
   )
-  await write(written.page, pageOf(name, setup, rows, figures, comparison, answers.join('')))
-  return { ...written, ...(await writeCurves(subjects, out)) }
+  files.set('report.html', pageOf(name, setup, rows, figures, comparison, answers.join('')))
+  await writeOutput({ folder: out, name: 'report', option: '--out' }, async (draft) => {
+    await mkdir(join(draft, 'plots'))
+    for (const [file, content] of files) await writeFileAtomically(join(draft, file), [Buffer.from(content)])
+  })
+  const names = ['report.html', 'plots', 'table.md', 'curves.csv', 'tensorboard']
+  const [page, plots, table, csv, tensorboard] = names.map((file) => join(out, file))
+  await writeEvents(subjects, tensorboard)
+  return { page, plots, table, csv, tensorboard }
 }
-
-/** The plots that an earlier report may have left. Other files in their folder are the user's. */
-const plotFile = new RegExp(
-  `^(loss-by-(${amounts.join('|')})|staleness|speedup|(timeline|topology)(-\\d+)?)\\.(svg|png)$`,
-)
 
 /** A comparison has a table for the rest. */
 const sharedSetup = ([first, ...others]: readonly Setup[]): Setup =>
   Object.fromEntries(
     Object.entries(first).filter(([fact, text]) => others.every((setup) => setup[fact] === text)),
   )
-
-const write = (path: string, content: string | Uint8Array): Promise<void> =>
-  writeFileAtomically(path, [typeof content === 'string' ? new TextEncoder().encode(content) : content])
 
 function chartsOf(subjects: readonly Subject[]): readonly Chart[] {
   const rows = subjects.map(({ row }) => row)

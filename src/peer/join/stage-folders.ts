@@ -40,7 +40,7 @@ export const isWholeRun = (stage: string): boolean => peersIn(stage).length > 0
 
 /** What the stages of a run share, and what commands have made of its results. Other files are the user's. */
 const OF_WHOLE_RUN =
-  /^(given\.(json|yaml)|export(-.+)?|report\.html|plots|table\.md|curves\.csv|tensorboard)$/
+  /^(given\.(json|yaml)|export(-.+)?|\.skein-report|report\.html|plots|table\.md|curves\.csv|tensorboard)$/
 
 const restOfRun = (folder: string): readonly string[] => [
   'peers',

@@ -1,6 +1,6 @@
 // Writes a trained model for llama.cpp and Ollama.
 
-import { link, rm } from 'node:fs/promises'
+import { link } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { closesReasoning } from '../../data/chat/reasoning.js'
 import { templateOf } from '../../data/chat/template.js'
@@ -149,7 +149,6 @@ function withOwnDefaults(source: string): string {
 /** Gives a file a second name; undefined on a file system without hard links, where that would double its size. */
 async function linked(path: string, other: string): Promise<string | undefined> {
   if (other === path) return undefined
-  await rm(other, { force: true })
   return link(path, other).then(
     () => other,
     () => undefined,

@@ -11,8 +11,8 @@ import { errorCode, storeError } from './store-error.js'
 /** Maximum bytes per write. The system's limit is 2 GiB; smaller pieces let other writes in between. */
 const pieceBytes = 16 * 2 ** 20
 const minHoleBytes = 2 ** 20
-/** Readable by all, writable by the owner: the usual mode of a file. */
-const usualMode = 0o644
+/** The mode of a file that is made for the user, and that only the umask restricts. */
+export const usualMode = 0o666
 /** Another machine's file is abandoned once it has not changed for this long. Syncing gigabytes can take minutes. */
 const abandonedMs = 15 * 60_000
 
@@ -132,14 +132,16 @@ async function syncFolder(folder: string): Promise<void> {
 /**
  * Removes temporary files that killed writers left in a folder, but not those of running ones.
  *
+ * @param prefix how their names begin, for a folder that has files of the user too
  * @throws StoreError
  */
-export async function sweepTemporary(folder: string): Promise<void> {
+export async function sweepTemporary(folder: string, prefix = ''): Promise<void> {
   try {
     for (const name of await readdir(folder)) {
-      const writer = writerOf(name)
+      const writer = name.startsWith(prefix) ? writerOf(name) : null
       const path = join(folder, name)
-      if (writer !== null && !(await isBeingWritten(path, writer))) await rm(path, { force: true })
+      if (writer !== null && !(await isBeingWritten(path, writer)))
+        await rm(path, { force: true, recursive: true })
     }
   } catch (error) {
     throw storeError('clean', folder, error)

@@ -39,5 +39,7 @@ async function drawLivePage(path: string): Promise<void> {
 }
 
 const results = ['--rounds', '0', '--into', 'test/lab/bench/results/peers.json']
+rmSync('docs/beside-others.svg')
 execFileSync(process.execPath, [skein, 'bench', 'peers', ...results, '--picture', 'docs/beside-others.svg'])
+rmSync('docs/.skein-beside-others.svg')
 await drawLivePage('docs/live-page.png')

@@ -1,11 +1,11 @@
 // Several runs in one report, and their curves as files.
 
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { comparisonLines } from '../../../src/cli/output/comparison-lines.js'
 import { readComparison } from '../../../src/lab/report/comparison.js'
-import { writeCurves } from '../../../src/lab/report/curve-files.js'
+import { csvOf, writeEvents } from '../../../src/lab/report/curve-files.js'
 import { differencesOf } from '../../../src/lab/report/settings.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { Workplace } from '../../cli/processes.js'
@@ -75,9 +75,10 @@ describe('A comparison', () => {
       { ...b, name: '../b' },
       { ...b, name: '../B' },
     ]
-    await writeCurves(subjects, place.folder)
-    const { csv, tensorboard } = await writeCurves(subjects, place.folder)
-    assert.deepEqual(readFileSync(csv, 'utf8').split('\n').slice(0, 6), [
+    const tensorboard = join(place.folder, 'tensorboard')
+    await writeEvents(subjects, tensorboard)
+    await writeEvents(subjects, tensorboard)
+    assert.deepEqual(csvOf(subjects).split('\n').slice(0, 6), [
       'run,seed,version,seconds,steps,tokens,validation_loss,accuracy,training_loss',
       `"'=1,""x""",1,0,0,0,0,5,0,`,
       `"'=1,""x""",1,1,10,20,2000,4,0.25,4`,
