@@ -1,5 +1,6 @@
 // Reads the corpus that a run trains on, from wherever its configuration says.
 
+import type { DataLayout } from '../protocol/swarmfile/data-layout.js'
 import type { DataConfig } from '../protocol/swarmfile/data-schema.js'
 import {
   type CorpusListener,
@@ -102,14 +103,17 @@ function spreadWithinLimit(files: readonly DataFile[]): readonly DataFile[] {
 /**
  * The text for evaluating a trained model: the validation set if there is one.
  *
+ * @param trained how the model's run read its dataset, which holds unless something else is asked for
  * @throws UserError as `openCorpus`
  */
 export async function openTestText(
-  named: Named,
+  asked: Named,
   listener: CorpusListener = silentListener,
   tokenizer?: Tokenizer,
   rules: ReaderVersion = currentReaderVersion,
+  trained: DataLayout = {},
 ): Promise<CollectedText & Pick<Corpus, 'source' | 'found'> & Pick<CorpusSource, 'leftOut'>> {
+  const named = { ...trained, ...asked }
   if (named.corpus === builtinName) return { ...builtinCorpus(), leftOut: [] }
   const { train, heldOut, leftOut, documents } = await corpusSource(
     { ...named, isForEvaluation: true },
@@ -122,7 +126,7 @@ export async function openTestText(
     files: withProgress(files, listener.reading),
     documents,
     rules,
-    found: new CorpusStats(named),
+    found: new CorpusStats(asked),
   }
   return {
     ...(await textOf(read, named)),

@@ -10,6 +10,7 @@ import type { TokenArray, TokenFile } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import { builtinName, openTestText } from '../../data/corpus.js'
 import { silentListener } from '../../data/corpus-source.js'
+import { MissingColumn } from '../../data/data-error.js'
 import { asReadBy } from '../../data/legacy-reader.js'
 import { openTestSamples } from '../../data/samples/open-samples.js'
 import { maxBytesInMemory, textCacheFolder } from '../../data/text-builder.js'
@@ -124,7 +125,7 @@ async function evaluate(
         'leave it out, or name two columns with --prompt-column and --answer-column',
       )
     const trainer = await openTrained(
-      { ...trained, ...subject.packed },
+      { ...trained, ...subject.packed, documentEnd: subject.documentEnd },
       options,
       subject.tokens,
       warningOn(io),
@@ -158,6 +159,8 @@ interface Subject {
   readonly isText: boolean
   /** The model with rows that fit, for conversations. */
   readonly packed?: Pick<TrainedModel, 'model' | 'data'>
+  /** The token at which the run's document mask separates plain text. */
+  readonly documentEnd?: number
   /** Absent if only parts of the text are predicted, as in conversations. */
   readonly bytesPerToken?: number
 }
@@ -167,14 +170,22 @@ async function openText(
   data: DataLayout & Pick<EvalOptions, 'corpus'>,
   io: CommandContext['io'],
 ): Promise<Subject> {
-  const rules = readerFor(await runOf(path, warningOn(io)))
-  const opened = await withProgress(io, `reading ${data.corpus}`, (reading) =>
-    openTestText(
-      { ...data, template: template ?? undefined },
-      { ...silentListener, reading, warn: warningOn(io) },
-      tokenizer,
-      rules,
-    ),
+  const run = await runOf(path, warningOn(io))
+  const rules = readerFor(run)
+  const { documentMask, noise, speaker, column, promptColumn, answerColumn } = run?.genesis.run.data ?? {}
+  const read = (columns: DataLayout) =>
+    withProgress(io, `reading ${data.corpus}`, (reading) =>
+      openTestText(
+        { ...data, template: template ?? undefined },
+        { ...silentListener, reading, warn: warningOn(io) },
+        tokenizer,
+        rules,
+        { noise, speaker, ...columns },
+      ),
+    )
+  const isNamed = (data.column ?? data.promptColumn ?? data.answerColumn) !== undefined
+  const opened = await read(isNamed ? {} : { column, promptColumn, answerColumn }).catch((error) =>
+    error instanceof MissingColumn && !isNamed ? read({}) : Promise.reject(error),
   )
   const { text, source, found, leftOut } = opened
   for (const line of leftOutLines({ ...found.account, leftOut })) warningOn(io)(`Left out: ${line}.`)
@@ -199,7 +210,8 @@ async function openText(
       `${source} has only ${tokens.length} tokens; a single sequence takes ${context + 1}`,
       'use a larger dataset',
     )
-  return { source, tokens, isText: true, bytesPerToken: text.length / tokens.length }
+  const documentEnd = typeof documentMask === 'number' ? documentMask : undefined
+  return { source, tokens, isText: true, documentEnd, bytesPerToken: text.length / tokens.length }
 }
 
 /** Keeps the tokens of a long text in a temporary file. */

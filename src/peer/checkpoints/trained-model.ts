@@ -57,7 +57,7 @@ export interface DescribedModel {
   readonly origin?: Origin
 }
 
-export interface TrainedModel extends DescribedModel {
+export interface TrainedModel extends DescribedModel, Pick<TrainerSetup, 'documentEnd'> {
   readonly theta: Float32Array
   readonly adapted?: Adapted
   /** The model's description, if only transformers can compute it. */
@@ -232,7 +232,7 @@ export function openTrained(
 }
 
 export function setupToRead(
-  { model, data, adapted }: TrainedModel,
+  { model, data, adapted, documentEnd }: TrainedModel,
   options: ReadOptions,
   heldOut: TokenSplit['heldOut'],
 ): TrainerSetup {
@@ -240,6 +240,7 @@ export function setupToRead(
   return {
     model,
     adapted,
+    documentEnd,
     onlyReads: true,
     ...(options.int8 === 'auto' && { int8: true }),
     inner: innerSchema.parse(data.packing?.row === undefined ? {} : { batch: 1 }),
