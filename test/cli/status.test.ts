@@ -297,10 +297,7 @@ describe('The status of peers that lost their leader', () => {
       said('branta', { apart: { since: 41, steps: 50, peers: 2, of: 5 } }),
     ]
     const text = statusLines(report(...peers.map(running)), 100).join('\n')
-    assert.match(
-      text,
-      /branta: training without a leader since version 41, with 2 of 5 peers; will be merged/,
-    )
+    assert.match(text, /branta: training without a leader since version 41, with 2 of 5 peers; may be merged/)
     assert.match(text, /anser: merged 900 steps .* 2\.500 -> 2\.250/)
   })
 })

@@ -15,7 +15,7 @@ const parted = names.map((name) =>
   at(90, name, { type: 'apart', since: 41, ran: 0, steps: 50, rounds: 1, loss: 2, peers: 2, of: 5 }),
 )
 const back = names.map((name) => at(99, name, { type: 'rejoined', since: 41, steps: 900, measured }))
-const sentence = 'training without a leader since version 41, with 2 of 5 peers; will be merged'
+const sentence = 'training without a leader since version 41, with 2 of 5 peers; may be merged'
 
 describe('A branch', () => {
   it('has one line in the live view until it is merged', () => {

@@ -12,7 +12,7 @@ export function lostQuorumText(
   const names = missing.map(clean).join(', ')
   const recover = commandLine(['recover', folder, '--name', peer, '--force'])
   return [
-    `Cannot reach ${names}. Without them, nobody can lead ${swarm === undefined ? 'the run' : `cluster ${clean(swarm)}`}. ${apart === true ? 'Until they are back, the peers train without a leader; their work is merged then' : 'It continues automatically once they are back'}.`,
+    `Cannot reach ${names}. Without them, nobody can lead ${swarm === undefined ? 'the run' : `cluster ${clean(swarm)}`}. ${apart === true ? 'Until they are back, the peers train without a leader; their work is merged only if the run has not ended' : 'It continues automatically once they are back'}.`,
     ...(isWorker
       ? ['If they are gone for good, a replica can continue the run without them; its output says how.']
       : [

@@ -52,7 +52,7 @@ export async function chooseCheckpoint(
   return { path: (file ?? newest).path, note: why + more }
 }
 
-const unvalidated = 'was trained without a leader and has not been validated'
+const unvalidated = 'was trained without a leader and has not been validated or merged'
 
 function describeBest({ version, loss, firstLoss }: BestCheckpoint, newest: number): string {
   const other = version === newest ? '' : `; the newest is version ${newest}`

@@ -150,12 +150,16 @@ async function ofCheckpoint(path: string): Promise<DescribedModel> {
       `load them there: skein.load(model, ${JSON.stringify(path)})`,
     )
   const { model, data, tokenizer, specialTokens, adapted } = requireCheckpointedModel(metadata, path)
+  const version = `version ${metadata?.version}`
   return {
     place: path,
     path,
     data,
     adapter: adapted?.adapter,
-    name: `version ${metadata?.version}`,
+    name:
+      metadata?.apart === undefined
+        ? version
+        : `the unmerged model (${version} plus ${group(metadata.apart).steps} steps without a leader)`,
     model: await checkpointModel(path, model),
     tokenizer: withSpecialTokens(await checkpointTokenizer(path, tokenizer), specialTokens),
     template: metadata?.template ?? null,

@@ -370,7 +370,7 @@ interface Membership {
   readonly leaving: string | false
   /** Whether its user has paused its training; `data` while it pauses because its data does not arrive. */
   readonly paused: Pause
-  /** The value of `setup.finishedBefore` until this peer finds a leader, which decides whether the run continues. */
+  /** The end that this peer saw or was told of, until it finds a leader, which decides whether the run continues. */
   readonly finishedBefore: RunEnd | null
 }
 

@@ -228,7 +228,12 @@ const betweenPeers = [
   // Answers `ask-vote`.
   fenced('vote', { pre: z.boolean(), granted: z.boolean(), reason: text }),
   // Points the receiver to the leader and the replicas, as far as the sender knows them.
-  fenced('redirect', { leader: peerIdSchema.nullable(), replicas: replicasSchema }),
+  fenced('redirect', {
+    leader: peerIdSchema.nullable(),
+    replicas: replicasSchema,
+    /** Set if the sender saw the run finish, and has heard no leader since. */
+    finished: z.strictObject({ version: whole, reason: text }).optional(),
+  }),
   // A team head tells a member that it can now serve the base version of the member's round. `through` is as in `join`.
   message('base-ready', { through: invitationUsedSchema, assignment: assignmentIdSchema }),
   // A team member offers its contribution to the team head, which fetches the payload by hash.

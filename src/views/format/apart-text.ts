@@ -11,7 +11,7 @@ interface Parted {
 
 export function apartText({ since, peers = 1, of }: Parted): string {
   const company = peers === 1 ? 'alone' : `with ${peers}${of === undefined ? '' : ` of ${of}`} peers`
-  return `training without a leader since version ${since}, ${company}; will be merged`
+  return `training without a leader since version ${since}, ${company}; may be merged`
 }
 
 const ways: Readonly<Record<Exclude<MergeChoice, 'run'>, string>> = {

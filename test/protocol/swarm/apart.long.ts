@@ -165,7 +165,7 @@ describe('A peer that arrives while the run has no leader', () => {
     await runFor(swarm, 120_000)
     const told = swarm.of('warning').flatMap(({ peer, message }) => (peer === 'carol' ? [message] : []))
     assert.equal(told.filter((message) => message.includes('waits for a leader')).length, 1)
-    assert.ok(!told.some((message) => message.includes('will be merged')))
+    assert.ok(!told.some((message) => message.includes('merges this work')))
     swarm.start('alice')
     await runFor(swarm, 60_000)
     assert.ok(swarm.of('applied').some(({ worker }) => worker === 'carol'))

@@ -21,8 +21,8 @@ import type { NewEvent } from '../events.js'
 import { currentEpochPlan, currentStopRule, stopReason, timeLimitOf } from '../leading/stop.js'
 import { nextInterval, openAssignmentsOf, siteOf } from '../ledger/ledger.js'
 import { type Apart, stepsBeyond } from '../ledger/stints.js'
-import type { PeerSetup, PeerState } from '../state.js'
-import { changeApart, changeWorker, emit, report, type StepContext, warn } from '../step-context.js'
+import type { PeerSetup, PeerState, RunEnd } from '../state.js'
+import { change, changeApart, changeWorker, emit, report, type StepContext, warn } from '../step-context.js'
 import { branchSize, offerCopy, planExchange, refreshBranch } from './branch.js'
 import { noBranch, type TrainedApart } from './state.js'
 
@@ -189,8 +189,18 @@ function stopApart(ctx: StepContext, reason: string): void {
   const message =
     ctx.state.worker.apart?.trained.steps === 0
       ? `This peer does not train on its own, and waits for a leader: ${reason}.`
-      : `This peer has stopped training on its own: ${reason}. Its progress will be merged once it reaches the others again.`
+      : `This peer has stopped training on its own: ${reason}. If the run has not ended meanwhile, its next leader merges this work. Otherwise press Ctrl-C; this peer's own model stays among its checkpoints.`
   warn(ctx, message)
+}
+
+/** Handles a replica's word that the run has finished. An end that this peer has trained beyond is outdated. */
+export function onRunFinished(ctx: StepContext, end: RunEnd): void {
+  const { worker, finishedBefore } = ctx.state
+  if (worker.apart === null || finishedBefore !== null || end.version <= worker.apart.trained.since) return
+  change(ctx, { finishedBefore: end })
+  pauseApart(ctx)
+  const message = `This peer has stopped training on its own: the run has finished at version ${end.version} without it. Its own model stays among its checkpoints.`
+  if (worker.apart.trained.steps > 0) warn(ctx, message)
 }
 
 export function onTrainedApart(

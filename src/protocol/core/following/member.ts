@@ -10,7 +10,7 @@
 
 import type { Hash, PeerId, Version } from '../../../base/ids.js'
 import { turnRequest } from '../apart/returning.js'
-import { resetApartIfUnused, trainApartIfDue } from '../apart/training.js'
+import { onRunFinished, resetApartIfUnused, trainApartIfDue } from '../apart/training.js'
 import { beatsPerCrowdBeat, heartbeatMs, silenceMs } from '../deadlines.js'
 import { beginFinish, concludeIfReady } from '../leading/conclusion.js'
 import { requestRevocation } from '../leading/membership/revoking.js'
@@ -153,11 +153,12 @@ function joinFromScratch(ctx: StepContext, stranger: PeerId): void {
 export function onRedirect(
   ctx: StepContext,
   from: PeerId,
-  { epoch: generation, term, leader, replicas }: Redirect,
+  { epoch: generation, term, leader, replicas, finished }: Redirect,
 ): void {
   const { state } = ctx
   if (state.joined || state.lead !== null || generation < state.generation) return
   dialReplicas(ctx, replicas)
+  if (finished !== undefined && mayLead(ctx, from)) onRunFinished(ctx, finished)
   const knowsSomebody = state.replica !== null || state.replicas.length > 0
   if (knowsSomebody && mayLead(ctx, from)) learnReplicas(ctx, replicas, leader !== null && term >= state.term)
   else if (leader !== null && isVouchedFor(ctx, leader, from))

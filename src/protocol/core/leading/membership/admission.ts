@@ -182,7 +182,7 @@ const isUnchanged = (member: Member, { name, cluster, role, addresses, home }: J
 
 /** Answers a join request on a peer that does not lead, by naming the leader and the replicas that it knows. */
 function redirect(ctx: StepContext, to: PeerId): void {
-  const { setup, generation, term, leader, replica, replicas } = ctx.state
+  const { setup, generation, term, leader, replica, replicas, finishedBefore: finished } = ctx.state
   if (to === setup.self.id) return
   // The recipient trusts every replica in this list. After a restart, the committed ledger is only as new as the
   // snapshot, so replicas that the log has removed since then are left out.
@@ -192,7 +192,14 @@ function redirect(ctx: StepContext, to: PeerId): void {
       : replicasOf(replica.ledger).filter(({ peer }) => isStillReplica(replica, peer))
   // In a swarm that is just starting, everyone asks everyone, so an empty answer would be noise.
   if (leader === null && known.length === 0) return
-  send(ctx, to, { type: 'redirect', epoch: generation, term, leader, replicas: known })
+  send(ctx, to, {
+    type: 'redirect',
+    epoch: generation,
+    term,
+    leader,
+    replicas: known,
+    ...(finished && { finished }),
+  })
 }
 
 /** The peers that hold the outer state: all voters, and every replica that is present. */
