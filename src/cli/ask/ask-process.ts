@@ -1,5 +1,6 @@
 // The process that answers the live page's questions. It ends when its parent disconnects.
 
+import '../../base/node/no-debugger.js'
 import { writeFile } from 'node:fs'
 import type { AnswerPart } from '../../views/questions.js'
 import { Answerer } from './answerer.js'

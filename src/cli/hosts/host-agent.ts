@@ -1,6 +1,7 @@
 // The functions that `--hosts` calls on a host. The agent ends with its SSH connection, and the peer that it has started
 // goes on. All state is in files, so the agent of the next connection can take over.
 
+import '../../base/node/no-debugger.js'
 import { fork, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import {

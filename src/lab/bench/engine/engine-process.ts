@@ -1,4 +1,5 @@
 // Runs one engine in a separate process. It takes training steps like a peer, and times them.
+import '../../../base/node/no-debugger.js'
 import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { UserError } from '../../../base/user-error.js'

@@ -1,5 +1,6 @@
 // Measures matrix products in ONNX Runtime, in a separate
 // process. They show the maximum speed of the machine.
+import '../../../base/node/no-debugger.js'
 import { parseArgs } from 'node:util'
 import {
   type CompileOptions,

@@ -1,4 +1,5 @@
 // A process of `skein bench network` with one or more peers. It carries out the requests of its parent.
+import '../../../base/node/no-debugger.js'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type PeerId, runId } from '../../../base/ids.js'
 import { contentName } from '../../../base/node/content-name.js'
