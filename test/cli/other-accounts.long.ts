@@ -12,7 +12,12 @@ function commandLines({ process: { pid } }: Running): string {
 describe("Other accounts on a peer's machine", () => {
   const place = new Workplace()
   const local = ['--listen', '127.0.0.1', '--threads', '1', '--json']
-  const sets = ['run.model.kind=quadratic', 'run.stop={versions: 1000000}', 'peers.0.slowdown=20']
+  const sets = [
+    'run.model.kind=quadratic',
+    'run.stop={versions: 1000000}',
+    'devices.secondsPerStep=[0.25]',
+    'run.localSteps=4',
+  ]
   let founder: Running
   let ticket: string
 

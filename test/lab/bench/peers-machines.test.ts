@@ -1,6 +1,6 @@
 // The processes of a contestant of `skein bench peers`, replaced by fakes that train nothing.
 import assert from 'node:assert/strict'
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { mock } from 'node:test'
@@ -76,12 +76,15 @@ describe('skein as a contestant', () => {
   const program = () => new SkeinProgram({ script: 'skein', file: 'trio', peers: ['a', 'b'], set: ['k=v'] })
   const time = '2000-01-01T00:00:00Z'
 
-  it('starts each peer in its namespace, and all but the first with a ticket', () => {
+  it('starts each peer in its namespace, and all but the first with a ticket in a file', () => {
+    const folder = mkdtempSync(join(tmpdir(), 'skein-contestant-'))
     const place = { address: '10.0.0.2', device: 'eth0', namespace: 'second' }
-    const { file, arguments: args } = runIn(place.namespace, program().command(1, place, 'out', 'skein1x'))
+    const { file, arguments: args } = runIn(place.namespace, program().command(1, place, folder, 'skein1x'))
+    assert.equal(readFileSync(join(folder, 'ticket-1'), 'utf8'), 'skein1x')
+    rmSync(folder, { recursive: true })
     assert.match(
       [file, ...args].join(' '),
-      /^ip netns exec second .* peer trio --name b .*--listen 10\.0\.0\.2 .*--ticket skein1x --set k=v$/,
+      /^ip netns exec second .* peer trio --name b .*--listen 10\.0\.0\.2 .*--ticket @.*ticket-1 --set k=v$/,
     )
     assert(!program().command(0, place, 'out', null).arguments.includes('--ticket'))
   })

@@ -1,4 +1,5 @@
 // skein as a contestant: a `skein peer` for each machine, followed through the events it prints.
+import { writeFileSync } from 'node:fs'
 import type { EventRecord } from '../../../protocol/core/reports.js'
 import type { Command } from '../engine/contestant.js'
 import type { Message } from './machine.js'
@@ -28,13 +29,14 @@ export class SkeinProgram implements Program {
 
   command(machine: number, { address }: Place, folder: string, ticket: string | null): Command {
     const { script, file, peers, set } = this.swarm
+    if (ticket !== null) writeFileSync(`${folder}/ticket-${machine}`, ticket)
     return {
       label: 'skein peer',
       file: process.execPath,
       arguments: [
         ...[script, 'peer', file, '--name', peers[machine], '--json', '--out', `${folder}/${machine}`],
         ...['--listen', address, '--engine', 'onnx-cpu', '--threads', '1'],
-        ...(ticket === null ? [] : ['--ticket', ticket]),
+        ...(ticket === null ? [] : ['--ticket', `@${folder}/ticket-${machine}`]),
         ...set.flatMap((assignment) => ['--set', assignment]),
       ],
       environment: {},
