@@ -14,7 +14,8 @@
 #SBATCH --signal=TERM@120
 
 # The run may have ended while this job was queued. Its peers would then use up their time waiting.
-skein status "@${1:?give the file that contains the ticket}" >/dev/null || exit
+# With exit code 6 the run goes on, but the ticket is closed. Peers that have joined before do not need it.
+skein status "@${1:?give the file that contains the ticket}" >/dev/null || { code=$?; [ $code = 6 ] || exit $code; }
 
 # Workers never vote, so the run keeps its leader when the job is preempted.
 exec srun --cpu-bind=none --kill-on-bad-exit=0 --wait=0 --output=slurm-%j-%t.out --open-mode=append bash -c '

@@ -8,6 +8,8 @@ import { earlierStages } from '../../peer/join/stage-folders.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import type { PeerStatus, StatusMember } from '../../protocol/ports/status.js'
 import { isTicket, readTicket } from '../../protocol/wire/ticket.js'
+import { ticketLimitsText } from '../../views/format/ticket-text.js'
+import { commandLine } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { founderIn, type LocalPeerFolder, peersOfFolder } from '../local-peers.js'
 import { withProgress } from '../output/progress.js'
@@ -32,7 +34,7 @@ export function addRevoke(program: Command, context: CommandContext, exit: (code
     .argument('<who>', 'name or id of a peer; or a ticket, or the id that `skein ticket` printed for one')
     .summary('permanently removes a peer, or all who joined with a ticket')
     .description(
-      "Permanently revokes a peer's membership of a run: every other peer disconnects from it, and the tickets it issued and the certificates it signed become void. Everyone it invited is revoked too. Given a ticket or its id, nobody can join with that ticket any more, and everyone who did is revoked. A voter running on this machine requests it; if the leader is to be revoked, it hands over first. The founder and the only voter cannot be revoked. In a hierarchical run, a voter of the upper swarm removes the peer from all clusters, any other voter only from its own.",
+      "Permanently revokes a peer's membership of a run: every other peer disconnects from it, and the tickets it issued and the certificates it signed become void. Everyone it invited is revoked too. The ticket that it came with admits no new machines, so a new one is printed; others who joined with it stay. Given a ticket or its id, nobody can join with that ticket any more, and everyone who did is revoked. A voter running on this machine requests it; if the leader is to be revoked, it hands over first. The founder and the only voter cannot be revoked. In a hierarchical run, a voter of the upper swarm removes the peer from all clusters, any other voter only from its own.",
     )
     .option(
       '--reason <text>',
@@ -63,6 +65,7 @@ export function addRevoke(program: Command, context: CommandContext, exit: (code
         context.io.stdout.write(
           `${name} is revoked from your later runs, and from this one if you resume it: ${reason}\n`,
         )
+        await printNewTicket(context, folder, founder.status)
         return exit(0)
       }
       const voter = voters.find(({ id }) => id !== who)
@@ -71,8 +74,38 @@ export function addRevoke(program: Command, context: CommandContext, exit: (code
       writeRevokeRequest(peerPaths(folder, voter.name).orders, { shutOut: who, reason })
       await withProgress(context.io, 'revoking', () => waitUntilRevoked(folder, who, voter))
       context.io.stdout.write(`${name} is revoked${scopeNote(voter)}: ${reason}\n`)
+      await printNewTicket(context, folder, voter)
       exit(0)
     })
+}
+
+/** Says nothing in a run that is open to everyone, where a ticket is only an address. */
+async function printNewTicket(
+  { io }: CommandContext,
+  folder: string,
+  signer: PeerStatus | null,
+): Promise<void> {
+  const { issueTicket } = await import('../../peer/join/issue-ticket.js')
+  const { TICKET_MS } = await import('../../peer/join/startup-tickets.js')
+  const closed = 'its ticket admits no new machines'
+  try {
+    if (signer === null) return
+    const paths = peerPaths(folder, signer.name)
+    const { ticket, invitation, limits, expires } = await issueTicket(
+      folder,
+      paths,
+      signer.addresses,
+      Date.now() + TICKET_MS,
+    )
+    if (invitation === null) return
+    io.stdout.write(`${closed}; this one does, and is ${ticketLimitsText(limits, expires)}:\n${ticket}\n`)
+    io.stdout.write(
+      `for a ticket with limits, for a group or for browsers, see ${commandLine(['ticket', '--help'])}\n`,
+    )
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error
+    io.stdout.write(`${closed}, and there is no new one: ${error.message}; ${error.remedy}\n`)
+  }
 }
 
 /** The members of this and earlier runs, as some skip runs. All are marked absent: only a voter knows who is here. */

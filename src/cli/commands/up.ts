@@ -212,7 +212,7 @@ function recordViewer(
     if (advice !== null && !(record.type === 'needed' && supervisor.isStoppingEveryone()))
       display.note(advice)
     // One link is enough: through any peer, a browser finds all others.
-    const link = record.type === 'listening' && !isLinked ? linkNote(page, record) : null
+    const link = record.type === 'listening' && (!isLinked || record.renewed) ? linkNote(page, record) : null
     if (link !== null) display.note(link)
     isLinked ||= link !== null
   }

@@ -231,7 +231,7 @@ export class AdmissionControl {
           policy.arrived(peer)
         if (
           'refusal' in result &&
-          ['expired', 'revoked', 'used-up', 'out-of-scope'].includes(result.refusal.kind)
+          ['expired', 'revoked', 'used-up', 'closed', 'out-of-scope'].includes(result.refusal.kind)
         )
           refused(peer, `it does not admit this peer: ${result.words}`)
       })
@@ -330,6 +330,8 @@ function describeRefusal(refusal: Refusal): string {
       return 'it, its ticket, or the member that admitted it was revoked'
     case 'used-up':
       return 'its ticket has been used up'
+    case 'closed':
+      return 'its ticket was closed when a machine that held it was revoked'
     case 'out-of-scope':
       return 'its ticket is for another run of this founder, and not for the group'
     case 'refused':

@@ -170,7 +170,7 @@ export class RunSearch {
       this.#failures.set(peer, answer.reason)
       if (peer !== this.#called) return
       const toReturn =
-        answer.refusal === 'used-up'
+        answer.refusal === 'used-up' || answer.refusal === 'closed'
           ? 'if this machine has used it, add --resume --out ITS-FOLDER; otherwise '
           : ''
       this.#reject(

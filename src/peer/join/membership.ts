@@ -221,7 +221,7 @@ export class Membership implements AdmissionPolicy {
     if ('kind' in proof) return { refusal: proof }
     const answer = { genesis: genesisText(genesis), ...leader(), credential: own }
     if (isVisitor) return { admission: { ...answer, membership: null }, isVisitor }
-    this.#proofs.set(from, proof)
+    this.#remember(from, proof)
     const membership = proof.isConfirmed ? this.#certificateFor(proof.applicant, credential) : null
     const revoked = isTicket(credential) && { revoked: this.revocations.all().slice(-MAX_REVOKED) }
     return { admission: { ...answer, membership, ...revoked } }
@@ -237,7 +237,7 @@ export class Membership implements AdmissionPolicy {
       members,
     )
     if ('kind' in proof) return isTemporary(proof) ? proof : { kind: 'refused' }
-    this.#proofs.set(from, proof)
+    this.#remember(from, proof)
     if (membership !== null) this.#take(membership, genesis.founder, this.parts.now())
     // A new peer trusts the first member anyway. Later, a revoked member could turn this one against all others.
     if (!this.wasAdmitted && this.parts.stage === undefined && this.#mayBeReplica(from))
@@ -250,12 +250,26 @@ export class Membership implements AdmissionPolicy {
     if (this.#inside === null) return 'unconfirmed'
     const applicant = this.#verify(query, this.#inside.genesis)
     if (!('kind' in applicant)) return this.#askLeader(query, applicant, members)
-    return applicant.kind === 'revoked' || applicant.kind === 'used-up' ? applicant.kind : 'unconfirmed'
+    const { kind } = applicant
+    return kind === 'revoked' || kind === 'used-up' || kind === 'closed' ? kind : 'unconfirmed'
   }
 
   stands(peer: PeerId): boolean {
     const proof = this.#proofs.get(peer)
     return proof !== undefined && this.#problemOf(proof.applicant) === null
+  }
+
+  /** Whether one of this member's own invitations is known to admit no more machines. */
+  hasClosed(invitation: PeerId): boolean {
+    const { id: by } = this.parts.self
+    const { revocations } = this
+    if (revocations.has(by)) return false
+    // A plain worker has no ledger, but has seen the machines that came with its tickets.
+    if (revocations.all().some(({ who }) => this.invitationOf(who)?.invitation === invitation)) return true
+    return (
+      this.#problemOf({ id: invitation, through: { invitation, by }, signers: [], showsTicket: true }) !==
+      null
+    )
   }
 
   explain(refusal: Refusal): string {
@@ -271,6 +285,11 @@ export class Membership implements AdmissionPolicy {
   left(peer: PeerId): void {
     this.arrivals.delete(peer)
     this.search?.lost(peer)
+  }
+
+  /** A machine that is in stays in if its ticket is closed later. */
+  #remember(peer: PeerId, proof: Proof): void {
+    this.#proofs.set(peer, { ...proof, applicant: { ...proof.applicant, showsTicket: false } })
   }
 
   #run(): RunId | null {
@@ -294,7 +313,9 @@ export class Membership implements AdmissionPolicy {
     const known = this.#proofs.get(applicant.id)
     const wasConfirmed =
       known?.isConfirmed && known.applicant.through?.invitation === applicant.through?.invitation
-    if (!isTicket(query.credential) || wasConfirmed) return { applicant, isConfirmed: true }
+    // Only a ledger shows whether a peer that was revoked alone has signed a certificate before or after that.
+    const isProof = !applicant.showsTicket && !applicant.signers.some(({ id }) => this.revocations.has(id))
+    if (isProof || wasConfirmed) return { applicant, isConfirmed: true }
     const answer = await this.#askLeader(query, applicant, members)
     // A revocation may have arrived in the meantime.
     const verdict = this.#problemOf(applicant) ?? answer
@@ -473,6 +494,7 @@ const applicantOf = (id: PeerId, chain: Chain, proved: VerifiedChain): Applicant
   id,
   through: invitationOf(proved),
   signers: chain.slice(0, -1).map(({ holder, through }) => ({ id: holder, through })),
+  showsTicket: proved.kind === 'invitation',
 })
 
 const isTicket = ({ chain }: Credential): boolean => chain.at(-1)?.kind === 'invitation'

@@ -21,6 +21,8 @@ export function refusalText(refusal: Refusal, run: RunId | null, now: number): s
       return 'this peer, its ticket, or the member that signed it was revoked'
     case 'used-up':
       return 'the ticket admits a limited number of machines and has been used up'
+    case 'closed':
+      return 'the ticket admits no new machines, because one that held it was revoked'
     case 'out-of-scope':
       return 'it is in another run of the same founder, for which this ticket is not valid'
     case 'refused':

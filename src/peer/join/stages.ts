@@ -8,7 +8,7 @@ import { sha256 } from '../../base/node/sha256.js'
 import { readerOf } from '../../data/reader-versions.js'
 import { verifySignature } from '../../network/admission/signatures.js'
 import type { Member } from '../../protocol/core/ledger/ledger.js'
-import type { Roster } from '../../protocol/core/ledger/tickets.js'
+import { type Roster, usesIn } from '../../protocol/core/ledger/tickets.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
 import { layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import { type Genesis, genesisText, originOf, stageOf } from '../../protocol/swarmfile/genesis.js'
@@ -61,8 +61,9 @@ const statement = ({ continues, ...genesis }: Genesis): Uint8Array => {
   return encode(['skein: next stage', origin, stage, genesisText(genesis), ...added])
 }
 
-/** Revoked peers stay revoked, and a ticket for a limited number of machines stays used. */
-export function inheritedFrom({ revoked, redeemed, members }: Roster): Roster {
+/** Revoked peers stay revoked, and it stays known who came with which ticket. */
+export function inheritedFrom(roster: Roster): Roster {
+  const { revoked, members } = roster
   const kept = members.filter(
     ({ through, revokedAlone }) => revokedAlone !== undefined || through?.limits?.uses !== undefined,
   )
@@ -77,7 +78,7 @@ export function inheritedFrom({ revoked, redeemed, members }: Roster): Roster {
   }
   return {
     revoked,
-    ...(redeemed && { redeemed }),
+    redeemed: usesIn(roster),
     members: kept.map(
       ({ batch: _, paused: __, evictedAt: ___, ...member }): Member => ({ ...member, ...absent }),
     ),

@@ -1,11 +1,13 @@
 // The third phase of a peer's start: it founds, continues or joins its run, and begins to answer others.
 
+import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { identityOf } from '../../network/identity.js'
 import { isLanOnly } from '../../protocol/ports/paths.js'
 import { isLoop } from '../../protocol/swarmfile/external.js'
 import { originOf } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
+import { readTicket } from '../../protocol/wire/ticket.js'
 import { answerHello, type KnownLeader } from '../join/founding.js'
 import type { Identity } from '../join/identity.js'
 import { continueRun, foundNewRun, type JoinedRun, joinRun } from '../join/join-run.js'
@@ -17,6 +19,8 @@ import { readStatus } from '../status/last-status.js'
 import { dialableMembers, forwarded } from '../status/reachability.js'
 import type { SwarmMemberships } from '../swarm-memberships.js'
 import type { ConnectedPeer } from './connect.js'
+
+const LOOK_MS = 1_000
 
 export interface EnteredPeer extends ConnectedPeer {
   readonly entered: JoinedRun
@@ -56,9 +60,9 @@ function knownLeader({ mesh, core }: EnteredPeer): KnownLeader {
 
 /** From now on the peer represents the run, and answers peers that are looking for it. */
 async function introduce(peer: EnteredPeer, stop: AbortSignal): Promise<void> {
-  const { mesh, membership, inbox, reporter } = peer
+  const { mesh, membership, inbox, cleanups } = peer
   const { run, genesis, effectiveGenesis, cluster } = peer.entered
-  const { psk, upnp: asksRouter, link } = peer.options
+  const { upnp: asksRouter, link } = peer.options
   const known = () => ({ ...knownLeader(peer), ...(genesis.run.hierarchy !== undefined && { cluster }) })
   membership?.enter(genesis, known)
   mesh.enter(run, cluster, originOf(genesis, sha256))
@@ -68,6 +72,21 @@ async function introduce(peer: EnteredPeer, stop: AbortSignal): Promise<void> {
     : effectiveGenesis.run
   inbox.answer = (_, hello) => answerHello(genesis, inUse, known, hello)
   if (asksRouter) await forwarded(() => mesh.addresses(), link, stop)
+  let invitations = await issueTickets(peer)
+  // The terminal, the live page and the peers that are yet to start all pass these tickets on.
+  const timer = setInterval(async () => {
+    if (!invitations.some((one) => membership?.hasClosed(one))) return
+    invitations = []
+    invitations = await issueTickets(peer, true)
+  }, LOOK_MS)
+  cleanups.push(async () => clearInterval(timer))
+}
+
+/** Reports this peer's addresses with new tickets, and returns the ids of their invitations. */
+async function issueTickets(peer: EnteredPeer, renewed?: true): Promise<readonly PeerId[]> {
+  const { mesh, membership, reporter } = peer
+  const { genesis, effectiveGenesis } = peer.entered
+  const { psk, link } = peer.options
   const addresses = mesh.addresses()
   const reached = [...addresses, ...dialableMembers(mesh)]
   const shared = await ticketFor(genesis, reached, membership)
@@ -91,7 +110,11 @@ async function introduce(peer: EnteredPeer, stop: AbortSignal): Promise<void> {
     ...(forBrowsers.link !== undefined && { link: forBrowsers.link }),
     ...needs,
     ...(homeOnly && { homeOnly }),
+    ...(renewed && { renewed }),
   })
+  return [shared.ticket, forBrowsers.link].flatMap(
+    (one) => (one && readTicket(one).invitation?.chain.at(-1)?.holder) || [],
+  )
 }
 
 /**

@@ -79,7 +79,7 @@ export async function startCore(peer: PreparedPeer): Promise<RunningPeer> {
     },
   })
   peer.core.swarms = swarms
-  if (membership !== null) membership.checks.cores = swarms.drivers
+  if (membership !== null) Object.assign(membership.checks, { cores: swarms.drivers, pending: revoked })
   const history = openHistory(peer, swarms)
   const board = openTensorBoard(peer, swarms)
   const monitor = startMonitor(peer, swarms, ({ reason }) => {

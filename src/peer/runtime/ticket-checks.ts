@@ -40,6 +40,8 @@ export class TicketChecks {
   stored: Roster | null = null
   /** The replicas that it remembers from its last start. */
   contacts: readonly PeerId[] = []
+  /** Whom the founder has revoked while the run was stopped. Their tickets close before the ledger says so. */
+  pending: Roster['revoked'] = {}
   /** Whether this process has founded the run. */
   hasFounded = false
 
@@ -49,9 +51,13 @@ export class TicketChecks {
   problem(applicant: Applicant): TicketProblem | null {
     const ledgers = this.cores().flatMap(({ state }) => state.replica?.ledger ?? [])
     const rosters = ledgers.length === 0 && this.stored !== null ? [this.stored] : ledgers
-    return (
-      rosters.map((roster) => ticketProblem(roster, applicant)).find((problem) => problem !== null) ?? null
+    const problems = rosters.map((one) =>
+      ticketProblem(
+        applicant.showsTicket ? { ...one, revoked: { ...one.revoked, ...this.pending } } : one,
+        applicant,
+      ),
     )
+    return problems.find((problem) => problem !== null) ?? null
   }
 
   /**

@@ -68,7 +68,7 @@ export async function queryStatus({ addresses, run, invitation, psk }: StatusQue
         await introduce(mesh, peer)
         return await mesh.status(peer)
       } catch (error) {
-        if (error instanceof UserError && error.kind === 'usage') throw error
+        if (error instanceof UserError && error.kind !== 'network') throw error
         failures.push(`${address}: ${(error as Error).message}`)
       }
     }
@@ -85,5 +85,11 @@ export async function queryStatus({ addresses, run, invitation, psk }: StatusQue
 /** Peers only answer questions from those they admit. */
 async function introduce(mesh: Mesh, peer: PeerId): Promise<void> {
   const answer = await mesh.hello(peer, { run: null, config: null, name: 'status' })
-  if (!answer.accepted) throw new Error(answer.reason)
+  if (answer.accepted) return
+  if (answer.refusal !== 'closed') throw new Error(answer.reason)
+  throw new UserError(
+    'refused',
+    answer.reason,
+    'ask a member for a new ticket, or give the folder of a peer that has joined',
+  )
 }

@@ -116,6 +116,8 @@ export type Report =
       readonly needsBase?: true
       /** Set if the ticket does not work outside the local network. */
       readonly homeOnly?: true
+      /** Set if the tickets replace earlier ones, which a revocation has closed. */
+      readonly renewed?: true
     }
   | {
       readonly type: 'engine'

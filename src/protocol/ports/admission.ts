@@ -26,6 +26,8 @@ export type Refusal =
   | { readonly kind: 'out-of-scope' }
   | { readonly kind: 'revoked'; readonly now: number }
   | { readonly kind: 'used-up' }
+  /** A machine that came with the ticket, or signed it, was revoked. */
+  | { readonly kind: 'closed' }
   /** No leader has decided about the ticket yet; worth asking again. */
   | { readonly kind: 'unconfirmed' }
 

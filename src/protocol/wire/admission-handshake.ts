@@ -17,6 +17,7 @@ const refusalSchema = exactly<Refusal>()(
     z.strictObject({ kind: z.literal('later') }),
     z.strictObject({ kind: z.literal('out-of-scope') }),
     z.strictObject({ kind: z.literal('used-up') }),
+    z.strictObject({ kind: z.literal('closed') }),
     z.strictObject({ kind: z.literal('unconfirmed') }),
     z.strictObject({ kind: z.literal('expired'), at: clock, now: clock }),
     z.strictObject({ kind: z.literal('revoked'), now: clock }),
@@ -67,4 +68,4 @@ export const ticketQuerySchema = z.strictObject({
   path: z.array(peerIdSchema).min(1).max(MAX_TICKET_HOPS),
 })
 
-export const ticketVerdictSchema = z.enum(['confirmed', 'unconfirmed', 'revoked', 'used-up'])
+export const ticketVerdictSchema = z.enum(['confirmed', 'unconfirmed', 'revoked', 'used-up', 'closed'])

@@ -6,7 +6,7 @@ import { decode, encode, MalformedMessage } from './codec.js'
 import { name, runIdSchema, whole } from './fields.js'
 
 /** Peers with different protocol versions refuse each other. The package's version is `0.PROTOCOL_VERSION.x`. */
-export const PROTOCOL_VERSION = 24
+export const PROTOCOL_VERSION = 25
 
 /** Describes another peer's protocol version, and says which machine to upgrade. @param own that of the reader */
 export function versionMismatch(

@@ -1,4 +1,4 @@
-// Tells the user how other machines can join the run, or why they cannot. Each hint is given once.
+// Tells the user how other machines can join the run, or why they cannot. Each hint is given once, and again for a new ticket.
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { isLoopbackOnly, isPublicIpv6, mayBeBlocked } from '../../protocol/ports/paths.js'
 import { clean } from './format.js'
@@ -17,7 +17,7 @@ export class JoinHints {
    */
   next(record: Listening, instead: string | null = null): string | null {
     const { peer, ticket, addresses, allows } = record
-    if (this.#invited || ticket === null || addresses.length === 0) return null
+    if ((this.#invited && !record.renewed) || ticket === null || addresses.length === 0) return null
     if (!addresses.every(isLoopbackOnly)) {
       this.#invited = true
       const files = filesFor(record).map(([, file]) => file)
@@ -26,6 +26,7 @@ export class JoinHints {
       const invitation =
         instead === null ? join(clean(ticket)) : `${join('TICKET')}; ${instead} prints the ticket`
       return [
+        ...(record.renewed ? ['a revocation has closed an earlier ticket or link to new machines'] : []),
         invitation,
         ...(allows === undefined ? [] : [`the ticket is ${ticketLimitsText(allows, allows.until)}`]),
         ...(record.homeOnly ? [onlyThisNetwork] : ipv6Hint(addresses)),

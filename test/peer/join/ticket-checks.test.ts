@@ -4,8 +4,9 @@ import { type PeerId, peerId } from '../../../src/base/ids.js'
 import { inheritedFrom } from '../../../src/peer/join/stages.js'
 import { TicketChecks } from '../../../src/peer/runtime/ticket-checks.js'
 import { leaseMs } from '../../../src/protocol/core/deadlines.js'
+import { applyEntry } from '../../../src/protocol/core/ledger/apply-entry.js'
 import { ledgerFromJson, ledgerToJson } from '../../../src/protocol/core/ledger/stored.js'
-import { type Applicant, ticketProblem } from '../../../src/protocol/core/ledger/tickets.js'
+import { type Applicant, type Roster, ticketProblem } from '../../../src/protocol/core/ledger/tickets.js'
 import {
   acknowledge,
   type Driven,
@@ -90,6 +91,53 @@ describe("A ticket's last use", () => {
       checksOf(driven).problem(one),
     )
     assert.deepEqual(problems, [null, null, 'used-up', 'used-up'])
+  })
+})
+
+describe('The ticket of a revoked machine', () => {
+  const [attic, friend, newcomer] = ['attic', 'friend', 'newcomer'].map((name) => ({
+    id: peerId(`id-${name}`),
+    through: unlimited,
+    signers: [],
+    showsTicket: true,
+  }))
+  const ownTicket = { invitation: peerId('id-own'), by: attic.id }
+  const invited = { id: third, through: ownTicket, signers: [attic], showsTicket: true }
+
+  /** The ledger once attic is revoked, and what the next two stages inherit of it. */
+  function rosters(alone?: true): Roster[] {
+    const driven = leading()
+    for (const { id, through } of [attic, friend, invited]) join(driven, id, { through })
+    const { ledger } = driven.replica
+    const place = { index: ledger.index + 1, term: driven.state.term, epoch: driven.state.generation }
+    const after = applyEntry(ledger, { ...place, kind: 'revoke', who: attic.id, reason: 'faulty', alone })
+    return [after, inheritedFrom(after), inheritedFrom(inheritedFrom(after))]
+  }
+
+  it('admits only those who came with it before, or have a certificate', () => {
+    for (const roster of [...rosters(), ...rosters(true)])
+      assert.deepEqual(
+        [attic, friend, newcomer, { ...newcomer, showsTicket: false }].map((one) =>
+          ticketProblem(roster, one),
+        ),
+        ['revoked', null, 'closed', null],
+      )
+  })
+
+  it('cannot be replaced by a faulty worker whose guests stay, with a ticket or certificate of its own', () => {
+    const newKey = { ...newcomer, signers: [attic], showsTicket: false }
+    for (const roster of rosters(true))
+      assert.deepEqual(
+        [invited, { ...invited, id: newcomer.id }, newKey].map((one) => ticketProblem(roster, one)),
+        [null, 'revoked', 'revoked'],
+      )
+  })
+
+  it('is closed in a later stage too, if the machine is revoked only there', () => {
+    const driven = leading()
+    join(driven, attic.id, { through: unlimited })
+    const later = { ...inheritedFrom(driven.replica.ledger), revoked: { [attic.id]: 'stolen' } }
+    assert.equal(ticketProblem(later, newcomer), 'closed')
   })
 })
 

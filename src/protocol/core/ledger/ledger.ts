@@ -149,8 +149,10 @@ export interface LedgerState {
   readonly clusters?: readonly string[]
   /** Permanently revoked peers and invitations, with the reason. */
   readonly revoked: Readonly<Record<PeerId, string>>
-  /** For each invitation with a limited number of uses, the machines that were given one. */
+  /** For each invitation with a limited number of uses, the machines that were given one; also all of earlier stages. */
   readonly redeemed?: Readonly<Record<PeerId, readonly PeerId[]>>
+  /** In an upper swarm: the tickets that its clusters have closed to newcomers. */
+  readonly closed?: readonly PeerId[]
   readonly shards: readonly Shard[]
   /** The assignments without a verdict. If a worker has several, each continues the one before it. */
   readonly open: Table<AssignmentId, Assignment>

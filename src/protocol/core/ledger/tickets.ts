@@ -1,12 +1,12 @@
-// What the ledger says about a machine's ticket: whether it is revoked or used up.
+// What the ledger says about a machine's ticket: whether it is revoked, used up or closed.
 
 import type { PeerId } from '../../../base/ids.js'
-import { keysOf } from '../../../base/records.js'
+import { entriesOf, keysOf } from '../../../base/records.js'
 import type { Revocation } from '../../wire/fields.js'
 import { certificateRevocationOf, type LedgerState, type Member, memberList, revocationOf } from './ledger.js'
 
 /** The part of the ledger that decides who may join. A later stage of the run inherits it. */
-export type Roster = Pick<LedgerState, 'members' | 'revoked' | 'redeemed'>
+export type Roster = Pick<LedgerState, 'members' | 'revoked' | 'redeemed' | 'closed'>
 
 /** A machine, and the invitation that it came with. */
 export type Entrant = Pick<Member, 'id' | 'through'>
@@ -14,9 +14,11 @@ export type Entrant = Pick<Member, 'id' | 'through'>
 /** A machine whose certificates have been verified. `signers` are the members in its chain, without the founder. */
 export interface Applicant extends Entrant {
   readonly signers: readonly Entrant[]
+  /** Set if it shows a ticket, and not a member's certificate. */
+  readonly showsTicket?: boolean
 }
 
-export type TicketProblem = 'revoked' | 'used-up'
+export type TicketProblem = 'revoked' | 'used-up' | 'closed'
 
 /**
  * Returns why a machine may not be in the run, or null. Revocations and uses are permanent, so a problem in any
@@ -31,14 +33,38 @@ export function ticketProblem(roster: Roster, applicant: Applicant): TicketProbl
   if (roster.members.has(id)) return isUsedUp(roster, applicant) ? 'used-up' : null
   const strangers = [...signers, applicant].filter((one) => !roster.members.has(one.id))
   if (strangers.some((one) => one.through !== null && one.through.by in roster.revoked)) return 'revoked'
-  return strangers.some((one) => isUsedUp(roster, one)) ? 'used-up' : null
+  if (strangers.some((one) => isUsedUp(roster, one))) return 'used-up'
+  // A peer that was revoked alone still has its key. Only those whom it vouched for earlier may stay.
+  const vouchedFor = [...signers.slice(1), applicant]
+  if (signers.some(({ id }, at) => isRevoked(roster, id) && isNew(roster, vouchedFor[at]))) return 'revoked'
+  if (!applicant.showsTicket || through === null || !isNew(roster, applicant)) return null
+  return closedIn(roster).some((one) => one === through.invitation || one === through.by) ? 'closed' : null
 }
 
-/** The machines that have used an invitation. Stored runs may have members without a `redeem` entry. */
-function usersOf({ redeemed, members }: Roster, invitation: PeerId): ReadonlySet<PeerId> {
-  const joined = memberList(members).filter(({ through }) => through?.invitation === invitation)
-  return new Set([...(redeemed?.[invitation] ?? []), ...joined.map(({ id }) => id)])
+const isRevoked = (roster: Roster, peer: PeerId): boolean => revocationOf(roster, peer, null) !== undefined
+
+const isNew = (roster: Roster, { id, through }: Entrant): boolean =>
+  !roster.members.has(id) && (through === null || !roster.redeemed?.[through.invitation]?.includes(id))
+
+/** The tickets that revoked machines still hold: the invitations that they came with, and any under their own ids. */
+export function closedIn(roster: Roster): readonly PeerId[] {
+  const ofRevoked = entriesOf(usesIn(roster)).flatMap(([invitation, users]) => {
+    const revoked = users.filter((peer) => isRevoked(roster, peer))
+    return revoked.length === 0 ? [] : [invitation, ...revoked]
+  })
+  return [...(roster.closed ?? []), ...ofRevoked]
 }
+
+/** For each invitation, the machines that are known to have come with it. */
+export function usesIn({ redeemed, members }: Roster): NonNullable<Roster['redeemed']> {
+  const uses = new Map(entriesOf(redeemed ?? {}).map(([invitation, users]) => [invitation, new Set(users)]))
+  for (const { id, through } of memberList(members))
+    if (through !== null)
+      uses.set(through.invitation, (uses.get(through.invitation) ?? new Set<PeerId>()).add(id))
+  return Object.fromEntries([...uses].map(([invitation, users]) => [invitation, [...users]]))
+}
+
+const usersOf = (roster: Roster, invitation: PeerId) => new Set(usesIn(roster)[invitation])
 
 /** Whether a machine's ticket has a limited number of uses, none of which is this machine's yet. */
 export const needsUse = (roster: Roster, { id, through }: Entrant): boolean =>

@@ -52,6 +52,10 @@ function neededRecords(ledger: LedgerState): ReadonlySet<PeerId | undefined> {
   return new Set([
     ...allVoters(ledger.configuration),
     ...members.filter((one) => one.home !== undefined || one.revokedAlone !== undefined).map(({ id }) => id),
+    // They keep their tickets closed, which a ticket that is revoked itself does not need.
+    ...members
+      .filter(({ id, through }) => id in ledger.revoked && through && !(through.invitation in ledger.revoked))
+      .map(({ id }) => id),
     ...members.map(({ through }) => through?.by),
     members.find(({ steps }) => steps === mostSteps(ledger))?.id,
     members.find(({ steps, inheritedSteps = 0 }) => steps + inheritedSteps === sequentialSteps(ledger))?.id,
