@@ -2,13 +2,14 @@
 import './internet/address.js'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { UserError } from '../base/user-error.js'
+import { withoutSecret } from '../protocol/ports/paths.js'
 import { messageOf } from './errors.js'
 import { peerOf } from './reach/reconnect-queue.js'
 
-/** @throws UserError if the text is not a valid multiaddr */
+/** What to dial for an address. @throws UserError if the text is not a valid multiaddr */
 export function addressFrom(text: string): Multiaddr {
   try {
-    return multiaddr(text)
+    return multiaddr(withoutSecret(text))
   } catch (error) {
     throw new UserError(
       'usage',

@@ -201,7 +201,7 @@ export class Network {
   /** @throws UserError if an address cannot be dialed or listened on */
   async start(): Promise<void> {
     const { listen, bootstrap = [], partial = null, log } = this.options
-    for (const address of bootstrap) addressFrom(address)
+    const toDial = bootstrap.map((address) => String(addressFrom(address)))
     for (const address of this.options.reach?.relays ?? []) checkRelay(address)
     await this.#makeNode()
     await this.#answer()
@@ -212,7 +212,7 @@ export class Network {
       throw error
     })
     await this.#reachability?.start()
-    this.peerManager.start(bootstrap)
+    this.peerManager.start(toDial)
     this.options.onBootstrap?.((address) => this.peerManager.reconnectQueue.addBootstrap(address))
   }
 

@@ -23,6 +23,7 @@ export interface RelayOptions {
   readonly psk: Uint8Array | null
   readonly certificate: CertificateFiles | null
   readonly log: (message: string) => void
+  readonly warn: (message: string) => void
 }
 
 export interface RelayShown {

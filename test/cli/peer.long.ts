@@ -224,7 +224,9 @@ describe('A peer with the role relay', () => {
       '--max-upload',
       '20',
     )
-    await relay.shows(/--relay:\n {2}\/ip4\/127\.0\.0\.1\/tcp\/\d+\/p2p\/12D3Koo\w+\n.* 2\.5 MB\/s/)
+    await relay.shows(
+      /--relay:\n {2}\/ip4\/127\.0\.0\.1\/tcp\/\d+\/secret\/\w+\/p2p\/12D3Koo\w+\n.* 2\.5 MB\/s/,
+    )
     assert.deepEqual(readdirSync(join(place.folder, 'runs')), ['relay'])
     relay.process.kill('SIGINT')
     assert.equal((await relay.ended).code, 0)

@@ -60,7 +60,7 @@ export function addDoctor(program: Command, context: CommandContext, exit: (code
     .option('--out <dir>', 'folder that runs would be written to; example: --out /data/runs', 'runs')
     .option(
       '--relay <address>',
-      'multiaddr of a relay to check; may be repeated; example: --relay /ip4/203.0.113.5/tcp/4001/p2p/12D3Koo...',
+      'multiaddr of a relay to check; may be repeated; example: --relay /ip4/203.0.113.5/tcp/4001/secret/5f3c.../p2p/12D3Koo...',
       collect,
       [],
     )

@@ -29,7 +29,7 @@ const LISTENS: readonly string[] = [
   '/ip4/0.0.0.0/tcp/4002/ws',
   '/ip4/0.0.0.0/udp/4002/webrtc-direct',
 ]
-/** Holds the relay's key, which is part of its address. */
+/** Holds the relay's key, from which its id and its secret follow. */
 const FOLDER = 'runs/relay'
 
 export function addRelay(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
@@ -37,11 +37,11 @@ export function addRelay(program: Command, context: CommandContext, exit: (code:
     .command('relay')
     .summary('helps peers behind routers reach each other')
     .description(
-      'Relays traffic between peers that cannot connect to each other, and helps them connect directly if their routers allow it. It takes part in no run and serves every peer that knows its address, up to the limits it prints. Ctrl-C stops it; its address stays the same after a restart.',
+      'Relays traffic between peers that cannot connect to each other, and helps them connect directly if their routers allow it. It takes part in no run and serves only peers that have the secret in its address, which tickets pass on, up to the limits it prints. Ctrl-C stops it; its address stays the same after a restart.',
     )
     .option(
       '--relay <address>',
-      'multiaddr of another relay, so that the peers of both can find each other; may be repeated; example: --relay /ip4/203.0.113.5/tcp/4001/p2p/12D3Koo...',
+      'multiaddr of another relay, so that the peers of both can find each other; may be repeated; example: --relay /ip4/203.0.113.5/tcp/4001/secret/5f3c.../p2p/12D3Koo...',
       collect,
       [],
     )
@@ -117,6 +117,7 @@ async function relay({ io }: CommandContext, options: RelayCommandOptions): Prom
         upnp: options.upnp,
         psk: readPsk(options.psk),
         certificate: certificateOf(options),
+        warn: (message) => io.stderr.write(`warning: ${message}\n`),
         log: (message) => {
           if (verbose) io.stderr.write(`relay: ${message}\n`)
         },

@@ -40,8 +40,8 @@ export function relayCheck({ call, hasPlace }: FactAbout<'relay'>): Check {
     ? pass('relay', `${address} answers after ${ms} ms, and has reserved a slot for this peer`)
     : warn(
         'relay',
-        `${address} answers after ${ms} ms, but has no free slot for this peer`,
-        'use another relay',
+        `${address} answers after ${ms} ms, but keeps no slot for this peer`,
+        'give the whole address that `skein relay` prints, with its secret; if you did, the relay is full, so use another',
       )
 }
 

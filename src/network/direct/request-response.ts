@@ -22,11 +22,11 @@ export async function request<Answer>(
   protocol: string,
   question: unknown,
   schema: z.ZodType<Answer>,
-  meter: Meter,
+  meter: Meter | null,
 ): Promise<Answer> {
   const signal = AbortSignal.timeout(TIMEOUT_MS)
   const stream = await connection.newStream(protocol, { signal, runOnLimitedConnection: true })
-  meter.attach(stream, peerId(connection.remotePeer.toString()), 'control')
+  meter?.attach(stream, peerId(connection.remotePeer.toString()), 'control')
   const abort = () => stream.abort(new Error(`no answer within ${TIMEOUT_MS / 1000} s`))
   signal.addEventListener('abort', abort)
   try {

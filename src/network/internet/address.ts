@@ -8,6 +8,8 @@ const PROTOCOL = 'hyperdht'
 const CODE = 0x30_5e_01
 
 registry.addProtocol({ code: CODE, name: PROTOCOL, size: V })
+// Relays have this in their addresses.
+registry.addProtocol({ code: CODE + 1, name: 'secret', size: V })
 
 export const keyAddress = (key: Buffer, bootstrap: readonly string[]): string =>
   `/${PROTOCOL}/${key.toString('base64url')}${bootstrap.length === 0 ? '' : `@${bootstrap.join(',')}`}`

@@ -3,7 +3,7 @@ import type { Connection } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { type PeerId, peerId } from '../../base/ids.js'
 import { UserError } from '../../base/user-error.js'
-import type { Attempt } from '../../protocol/ports/paths.js'
+import { type Attempt, withoutSecret } from '../../protocol/ports/paths.js'
 import { addressFrom, incomplete } from '../address.js'
 import type { AdmissionControl } from '../admission/admission-control.js'
 import type { ConnectedPeers } from '../admission/connected-peers.js'
@@ -28,7 +28,8 @@ export class Dialer {
   constructor(private readonly parts: DialerOptions) {}
 
   /** @throws UserError with the reason and the address */
-  async dialAddress(address: string, isExact = false): Promise<PeerId> {
+  async dialAddress(given: string, isExact = false): Promise<PeerId> {
+    const address = withoutSecret(given)
     const { connections, reconnectQueue, attempts } = this.parts
     const target = addressFrom(address)
     const startedMs = performance.now()

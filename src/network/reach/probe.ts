@@ -6,7 +6,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { Libp2p } from 'libp2p'
 import { type PeerId, peerId } from '../../base/ids.js'
-import { isByKey } from '../../protocol/ports/paths.js'
+import { isByKey, withoutSecret } from '../../protocol/ports/paths.js'
 import type {
   AddressProbe,
   DialBackResult,
@@ -72,7 +72,7 @@ export class NetworkProbe implements Probe {
     const ended = () => Math.round(performance.now() - startedMs)
     let target: Multiaddr
     try {
-      target = multiaddr(address)
+      target = multiaddr(withoutSecret(address))
     } catch (error) {
       const reason = `it is not a valid address: ${messageOf(error)}`
       return { address, peer: null, kind: 'direct', reason, portAnswers: null, ms: ended() }

@@ -34,6 +34,8 @@ export interface ReachOptions {
   readonly internet?: InternetOptions
   /** Multiaddrs of relays, to be reached through and to reach others. */
   readonly relays: readonly string[]
+  /** Called once for each relay that wants a secret which this peer lacks. */
+  readonly warn?: (message: string) => void
   /**
    * Limit on the total traffic that this peer relays for admitted peers. If set, it also uses other members
    * as relays. Null for short-lived peers, which do neither.

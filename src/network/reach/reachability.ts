@@ -6,7 +6,7 @@ import type { Connection, PeerInfo } from '@libp2p/interface'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { Libp2p } from 'libp2p'
 import { type PeerId, peerId, type RunId } from '../../base/ids.js'
-import type { AddressSource, PeerPath } from '../../protocol/ports/paths.js'
+import { type AddressSource, type PeerPath, withoutSecret, withSecret } from '../../protocol/ports/paths.js'
 import type { ConnectedPeers } from '../admission/connected-peers.js'
 import { messageOf } from '../errors.js'
 import type { Links } from '../flow/links.js'
@@ -19,6 +19,7 @@ import { pathKind, portOf } from './paths.js'
 import type { Reach } from './reach.js'
 import { type MemberConnections, MemberRelays } from './relays/member-relays.js'
 import { RelayListeners } from './relays/relay-listeners.js'
+import { showSecret } from './relays/relay-secret.js'
 import { Reservations } from './relays/reservations.js'
 import { RunDiscovery } from './run-discovery.js'
 import { StaleConnections } from './stale-connections.js'
@@ -66,16 +67,21 @@ export class Reachability {
             () => performance.now(),
           )
     this.#reservations = new Reservations(
-      reach.options.relays,
+      reach.options.relays.map(withoutSecret),
       {
         listen: async (address) => {
           if (reach.parts === null) return
           this.#listeners ??= new RelayListeners(reach.parts.transportManager)
+          await showSecret(
+            node,
+            withSecret(String(address.decapsulate('/p2p-circuit')), reach.options.relays),
+          )
           await this.#listeners.listen(address)
         },
         addresses: () => node.getMultiaddrs().map(String),
         members: () => relays?.candidates() ?? [],
         log,
+        warn: reach.options.warn,
       },
       () => performance.now(),
     )

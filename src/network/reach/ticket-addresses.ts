@@ -1,6 +1,6 @@
 // Selects which addresses to share: a few of every kind, since it is unknown where they will be used.
-import { multiaddr } from '@multiformats/multiaddr'
 import { isByKey, isByWebRtc, isForBrowsers } from '../../protocol/ports/paths.js'
+import { addressFrom } from '../address.js'
 import { alternatingFamilies, isLoopback, pathKind } from './paths.js'
 
 /** Each address adds about 40 characters to the ticket, and twice as many if it includes a relay. */
@@ -20,7 +20,7 @@ const MAX_IN_LINK = 4
 /** The addresses for a browser link, preferring those that work from other machines. */
 export function linkAddresses(addresses: readonly string[]): readonly string[] {
   const callable = addresses.filter(isForBrowsers)
-  const others = callable.filter((address) => !isLoopback(multiaddr(address)))
+  const others = callable.filter((address) => !isLoopback(addressFrom(address)))
   return someOfEachKind(others.length > 0 ? others : callable, MAX_IN_LINK)
 }
 
@@ -45,7 +45,7 @@ const kinds = [
 
 function kindOf(text: string): string {
   if (isByKey(text)) return 'by key'
-  const address = multiaddr(text)
+  const address = addressFrom(text)
   const path = isLoopback(address) && pathKind(address) === 'lan' ? 'loopback' : pathKind(address)
   return `${path} by ${isByWebRtc(text) ? 'webrtc' : isForBrowsers(text) ? 'websocket' : 'tcp'}`
 }

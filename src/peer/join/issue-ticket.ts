@@ -9,6 +9,7 @@ import { keyPairOfIdentity } from '../../network/admission/signatures.js'
 import { reachabilityOf } from '../../network/reach/paths.js'
 import { linkAddresses, ticketAddresses } from '../../network/reach/ticket-addresses.js'
 import type { Limits } from '../../protocol/core/ledger/entries.js'
+import { withSecret } from '../../protocol/ports/paths.js'
 import { obstacleTo } from '../../protocol/swarmfile/combinations.js'
 import { offerOf, originOf } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
@@ -20,6 +21,7 @@ import { errorCode, storeError } from '../store/store-error.js'
 import { loadContacts } from './contacts.js'
 import { loadGenesis } from './founding.js'
 import { invite } from './membership.js'
+import { keptAddresses } from './previous-ports.js'
 import { loadSiteKey } from './site-key.js'
 import { loadChain } from './stored-membership.js'
 
@@ -80,7 +82,10 @@ export async function issueTicket(
   const others = contacts.flatMap((contact) =>
     contact.addresses.filter((address) => reachabilityOf([address]) === 'public'),
   )
-  const some = (kind === 'link' ? linkAddresses : ticketAddresses)([...addresses, ...others])
+  const [all, known] = [[...addresses, ...others], keptAddresses(paths.listening)]
+  // A browser only calls, which needs no relay's secret.
+  const some =
+    kind === 'link' ? linkAddresses(all) : ticketAddresses(all.map((one) => withSecret(one, known)))
   if (genesis.run.membership === 'open') {
     if (asked !== undefined)
       throw new UserError(

@@ -72,6 +72,10 @@ export async function connect(
     cause === null
       ? reporter.note('Other networks can reach this peer again.')
       : warn(`Other networks cannot reach this peer, as ${cause.what}. It keeps trying; ${cause.remedy}.`)
+  const reach = reachOptionsOf(
+    options,
+    internet && { ...internet, ...((options.founder || resume) && { cutOff }) },
+  )
   const mesh = await createMesh({
     privateKey: identity.key,
     listen: isBack ? await withPreviousPorts(disk.paths.listening, options.listen) : options.listen,
@@ -88,10 +92,7 @@ export async function connect(
     cluster: options.cluster ?? '',
     caps: { uploadBytesPerSecond: options.maxUpload, downloadBytesPerSecond: options.maxDownload },
     partial: disk.paths.partial,
-    reach: reachOptionsOf(
-      options,
-      internet && { ...internet, ...((options.founder || resume) && { cutOff }) },
-    ),
+    reach: reach && { ...reach, warn },
     attempted: (attempt) => {
       log(attemptLine(attempt))
       calls.heard(attempt)
@@ -100,7 +101,9 @@ export async function connect(
     log,
   })
   cleanups.push(() => mesh.close())
-  saveAddresses(disk.paths.listening, mesh.addresses())
+  // Tickets get the secrets of relays from here.
+  const relayed = (reach?.relays ?? []).map((relay) => `${relay}/p2p-circuit`)
+  saveAddresses(disk.paths.listening, [...mesh.addresses(), ...relayed])
   if (options.run !== null) mesh.seek(options.run)
   return { ...peer, inbox, membership, mesh }
 }

@@ -3,7 +3,7 @@
 import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { identityOf } from '../../network/identity.js'
-import { isLanOnly } from '../../protocol/ports/paths.js'
+import { isLanOnly, withSecret } from '../../protocol/ports/paths.js'
 import { isLoop } from '../../protocol/swarmfile/external.js'
 import { originOf } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
@@ -12,6 +12,7 @@ import { answerHello, type KnownLeader } from '../join/founding.js'
 import type { Identity } from '../join/identity.js'
 import { continueRun, foundNewRun, type JoinedRun, joinRun } from '../join/join-run.js'
 import { placementAnswers } from '../join/placement.js'
+import { keptAddresses } from '../join/previous-ports.js'
 import { linkFor, ticketFor } from '../join/startup-tickets.js'
 import type { PeerDisk } from '../peer-disk.js'
 import { ownAddresses } from '../setup.js'
@@ -88,8 +89,13 @@ async function issueTickets(peer: EnteredPeer, renewed?: true): Promise<readonly
   const { genesis, effectiveGenesis } = peer.entered
   const { psk, link } = peer.options
   const addresses = mesh.addresses()
+  const known = keptAddresses(peer.disk.paths.listening)
   const reached = [...addresses, ...dialableMembers(mesh)]
-  const shared = await ticketFor(genesis, reached, membership)
+  const shared = await ticketFor(
+    genesis,
+    reached.map((one) => withSecret(one, known)),
+    membership,
+  )
   const needsModel = effectiveGenesis.run.model.module !== undefined
   const needs = {
     ...(psk !== null && { needsKey: true as const }),

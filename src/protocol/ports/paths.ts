@@ -79,6 +79,16 @@ export function relayOn(address: string): string[] {
   return at < 0 ? [] : [address.slice(0, at)]
 }
 
+/** The secret of a relay stands before its peer id. Users and tickets pass it on, but it is not dialed or advertised. */
+export const withoutSecret = (address: string): string => address.replace(/\/secret\/\w+/, '')
+
+/** Puts the secret into an address of a relay or through one, if one of the `known` addresses has it. */
+export function withSecret(address: string, known: readonly string[]): string {
+  const secrets = known.flatMap((one) => /\/secret\/\w+\/p2p\/\w+/.exec(one) ?? [])
+  const secret = secrets.findLast((one) => address.includes(withoutSecret(one)))
+  return secret === undefined ? address : withoutSecret(address).replace(withoutSecret(secret), secret)
+}
+
 /**
  * Whether a connection with this remote address runs through a relay outside the cluster. A relay that is in no
  * cluster counts as outside if its address is public.

@@ -19,8 +19,8 @@ interface Rule {
 const few = '--stop-after 2 --set run.localSteps=10'
 const nano = '--set run.model.preset=nano'
 const fewTokens = '{ 0.75M: { run.stop.tokens: 5120 }, 3M: { run.stop.tokens: 10240 } }'
-const relayPlaceholder = `/ip4/${address}/tcp/4001/p2p/12D3Koo...`
-const relayAddress = new RegExp(`/ip4/${address}/tcp/4001/p2p/\\w+(?=\\s)`)
+const relayPlaceholder = `/ip4/${address}/tcp/4001/secret/5f3c.../p2p/12D3Koo...`
+const relayAddress = new RegExp(`/ip4/${address}/tcp/4001/secret/\\w+/p2p/\\w+(?=\\s)`)
 
 const withPython = (rule: Rule): Rule => (python === undefined ? { needs: 'SKEIN_PYTHON' } : rule)
 const inClone = (rule: Rule): Rule =>

@@ -4,7 +4,7 @@ import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import type { PeerPath } from '../../../src/protocol/ports/paths.js'
+import { type PeerPath, withSecret } from '../../../src/protocol/ports/paths.js'
 import type { Bed, Host } from './bed.js'
 import type { MeshProcessOptions, Order } from './mesh-process.js'
 
@@ -86,7 +86,7 @@ export class MeshPeer {
 
   /** The peer's address on this host. */
   addressOn(host: Host): string {
-    return `/ip4/${host.address}/tcp/4001/p2p/${this.self}`
+    return withSecret(`/ip4/${host.address}/tcp/4001/p2p/${this.self}`, this.addresses)
   }
 
   /** Kills the process with SIGKILL. */

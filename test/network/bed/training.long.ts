@@ -19,7 +19,7 @@ describe('A run whose founder is behind a symmetric router', () => {
     const [north, south] = [home(1), home(2)]
     const address = await new Promise<string>((resolve) =>
       flock().run(relay, 'relay', ['relay', '--out', flock().folder('relay')], (text) => {
-        const told = /\/ip4\/45\S+\/tcp\/4001\/p2p\/\S+/.exec(text)?.[0]
+        const told = /\/ip4\/45\S+\/tcp\/4001\/secret\/\S+/.exec(text)?.[0]
         if (told !== undefined) resolve(told)
       }),
     )

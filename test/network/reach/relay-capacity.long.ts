@@ -1,6 +1,6 @@
 import type { Libp2p } from 'libp2p'
 import { startPeer, until } from '../peers.js'
-import { startBare, startRelay, stopAll } from './relays.js'
+import { startBareAt, startRelay, stopAll } from './relays.js'
 
 describe('A relay', () => {
   afterEach(stopAll)
@@ -13,7 +13,7 @@ describe('A relay', () => {
     })
     const called: Libp2p[] = []
     for (let i = 0; i < 66; i++) {
-      called.push(await startBare([`${address}/p2p-circuit`]))
+      called.push(await startBareAt(address))
       await caller.mesh.dial(`${address}/p2p-circuit/p2p/${called[i].peerId}`)
     }
     await until(() => called.every((node) => node.getPeers().map(String).includes(caller.mesh.self)))

@@ -5,6 +5,7 @@ import { circuitRelayServer } from '@libp2p/circuit-relay-v2'
 import type { Stream } from '@libp2p/interface'
 import type { TransportManager } from '@libp2p/interface-internal'
 import { multiaddr } from '@multiformats/multiaddr'
+import { addressFrom } from '../../../src/network/address.js'
 import { sink, source } from '../../../src/network/flow/streams.js'
 import { RelayListeners } from '../../../src/network/reach/relays/relay-listeners.js'
 import type { RelayNode } from '../../../src/network/reach/relays/relay-node.js'
@@ -21,7 +22,7 @@ import {
   startPeer,
   until,
 } from '../peers.js'
-import { startBare, startRelay, stopAll } from './relays.js'
+import { startBare, startBareAt, startRelay, stopAll } from './relays.js'
 
 const PROTOCOL = '/test/relay/1'
 
@@ -58,12 +59,12 @@ describe('A relay', () => {
   it('loses nothing of data that arrives faster than it may forward it', async () => {
     const relay = await startRelay({ bytesPerSecond: 20e6 })
     const [address] = relay.addresses()
-    const receiver = await startBare([`${address}/p2p-circuit`])
+    const receiver = await startBareAt(address)
     const sender = await startBare([])
     const arrived = new Promise<Stream>((resolve) => {
       void receiver.handle(PROTOCOL, resolve)
     })
-    const path = multiaddr(`${address}/p2p-circuit/p2p/${receiver.peerId}`)
+    const path = addressFrom(`${address}/p2p-circuit/p2p/${receiver.peerId}`)
     const stream = await sender.dialProtocol(path, PROTOCOL)
     const pieces = Array.from({ length: 24 }, () => new Uint8Array(2 ** 20))
     const sent = sink(stream)(pieces).then(() => stream.close())

@@ -1,8 +1,10 @@
 import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
 import { identify } from '@libp2p/identify'
+import type { TransportManager } from '@libp2p/interface-internal'
 import { noise } from '@libp2p/noise'
 import { tcp } from '@libp2p/tcp'
 import { createLibp2p, type Libp2p } from 'libp2p'
+import { addressFrom } from '../../../src/network/address.js'
 import { muxer } from '../../../src/network/flow/muxer.js'
 import { generateIdentity } from '../../../src/network/identity.js'
 import { connectionSettings } from '../../../src/network/node.js'
@@ -11,6 +13,7 @@ import {
   type RelayNode,
   type RelayNodeOptions,
 } from '../../../src/network/reach/relays/relay-node.js'
+import { showSecret } from '../../../src/network/reach/relays/relay-secret.js'
 import { closePeers } from '../peers.js'
 
 const relays: RelayNode[] = []
@@ -27,6 +30,16 @@ export async function startBare(listen: readonly string[], services = {}): Promi
     services: { identify: identify(), ...services },
   })
   bare.push(node)
+  return node
+}
+
+/** A bare node with a slot at a relay. */
+export async function startBareAt(relay: string): Promise<Libp2p> {
+  const parts = ({ transportManager }: { transportManager: TransportManager }) => ({ transportManager })
+  const node = await startBare([], { parts })
+  await showSecret(node, relay)
+  const { transportManager } = node.services.parts as ReturnType<typeof parts>
+  await transportManager.listen([addressFrom(`${relay}/p2p-circuit`)])
   return node
 }
 

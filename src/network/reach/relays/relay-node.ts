@@ -16,6 +16,7 @@ import { dialExactly, exactDialer } from '../exact-dialer.js'
 import { isRelayed } from '../paths.js'
 import { Reach } from '../reach.js'
 import { Reachability } from '../reachability.js'
+import { listenForSecret, secretOfKey } from './relay-secret.js'
 
 export interface RelayNodeOptions {
   readonly privateKey: Uint8Array
@@ -30,6 +31,7 @@ export interface RelayNodeOptions {
   /** For secure WebSockets; self-signed by default. */
   readonly certificate?: CertificateFiles | null
   readonly log: (message: string) => void
+  readonly warn?: (message: string) => void
 }
 
 export interface RelayCount {
@@ -40,6 +42,7 @@ export interface RelayCount {
 
 export interface RelayNode {
   readonly self: PeerId
+  /** With the secret. */
   addresses(): readonly string[]
   count(): RelayCount
   close(): Promise<void>
@@ -62,10 +65,11 @@ export async function createRelayNode(options: RelayNodeOptions): Promise<RelayN
     log,
   } = options
   const reach = await Reach.prepare(
-    { relays, relayBytesPerSecond: bytesPerSecond, upnp, certificate },
+    { relays, relayBytesPerSecond: bytesPerSecond, upnp, certificate, warn: options.warn },
     options,
     () => relays,
   )
+  const [secret, known] = [secretOfKey(privateKey), new Set<string>()]
   const node = await createLibp2p({
     privateKey: privateKeyFromProtobuf(privateKey),
     addresses: { listen: [...listen], ...announcedAddresses(announce) },
@@ -74,7 +78,10 @@ export async function createRelayNode(options: RelayNodeOptions): Promise<RelayN
     streamMuxers: [muxer()],
     ...(psk !== null && { connectionProtector: preSharedKey({ psk }) }),
     ...connectionSettings,
-    connectionGater: { denyDialMultiaddr: () => false },
+    connectionGater: {
+      denyDialMultiaddr: () => false,
+      denyInboundRelayReservation: (peer) => !known.has(String(peer)),
+    },
     services: {
       identify: identify(identifySettings),
       push: identifyPush(identifySettings),
@@ -86,6 +93,7 @@ export async function createRelayNode(options: RelayNodeOptions): Promise<RelayN
   const dialBack = new DialBack((...call) => dialExactly(node, ...call), null)
   // Dialing takes seconds. The limit keeps one peer from occupying the relay with repeated requests.
   await node.handle(DIAL_BACK_PROTOCOL, dialBack.handle, { maxInboundStreams: 2 })
+  await listenForSecret(node, secret, known)
   await startNode(node, listen)
   const reachability = new Reachability({
     node,
@@ -107,7 +115,7 @@ export async function createRelayNode(options: RelayNodeOptions): Promise<RelayN
       node
         .getMultiaddrs()
         .filter((address) => !isRelayed(address))
-        .map(String),
+        .map((address) => String(address).replace('/p2p/', `/secret/${secret}/p2p/`)),
     count: () => ({ peers: node.getPeers().length, places: reach.reservationCount() }),
     close: async () => {
       reachability.close()

@@ -19,6 +19,7 @@ export interface ReservationOptions {
   /** Members that could serve as relays, best first. */
   members(): readonly string[]
   log(message: string): void
+  warn?(message: string): void
 }
 
 interface Relay {
@@ -27,6 +28,7 @@ interface Relay {
   backoffMs: number
   nextMs: number
   isReserving: boolean
+  hasRefused?: true
 }
 
 export class Reservations {
@@ -113,6 +115,16 @@ export class Reservations {
       this.options.log(`this peer can be reached through relay ${relay.address}`)
     } catch (error) {
       this.options.log(`no reservation at relay ${relay.address}: ${messageOf(error)}`)
+      if (
+        !relay.hasRefused &&
+        this.#configured.includes(relay) &&
+        messageOf(error).includes('PERMISSION_DENIED')
+      ) {
+        relay.hasRefused = true
+        this.options.warn?.(
+          `The relay at ${relay.address} keeps no slot for this machine, because its secret is missing or wrong. Give --relay the whole address that \`skein relay\` prints.`,
+        )
+      }
     }
     // Wait even after a success, because it takes a moment until the new address is listed.
     relay.nextMs = this.nowMs() + relay.backoffMs
