@@ -98,3 +98,25 @@ describe('A revoked machine', () => {
     await staysOut('cellar2', group)
   })
 })
+
+describe('A revoked machine of a hierarchical run', () => {
+  const { found, joins, staysOut, succeed } = workplace({
+    run: { ...run, hierarchy: { contributions: 2 } },
+    clusters: [{ name: 'north' }, { name: 'south' }],
+    peers: [
+      { name: 'anser', cluster: 'north' },
+      { name: 'branta', cluster: 'south' },
+    ],
+  })
+
+  it('cannot use its ticket in another cluster', async () => {
+    const founder = found()
+    const [old] = ticketsIn(await founder.shows(/"type":"applied".*"worker":"south"/))
+    await joins('attic', old, '--cluster', 'south', '--role', 'worker')
+    await succeed('revoke', 'run', 'attic')
+    // Each of the two peers has printed a ticket, and the founder replaces its own.
+    await founder.shows(/(skein1.*){3}/s)
+    await staysOut('attic2', old)
+    await stop(founder)
+  })
+})

@@ -22,6 +22,7 @@ import {
 } from './leading/conclusion.js'
 import { advanceCommit, onLeave, onPulse } from './leading/leader.js'
 import { onJoin } from './leading/membership/admission.js'
+import { onTicketsClosed } from './leading/membership/redeeming.js'
 import { onRevokeRequest } from './leading/membership/revoking.js'
 import { onReplicaConnections } from './leading/raft/connectivity.js'
 import { onAppended } from './leading/raft/replication.js'
@@ -153,6 +154,8 @@ function onMemberMessage(ctx: StepContext, from: PeerId, message: MemberMessage)
       return leaveIfNoSuccessor(ctx)
     case 'shut-out':
       return onRevokeRequest(ctx, from, message)
+    case 'closed':
+      return onTicketsClosed(ctx, from, message.tickets)
     case 'ask-limit':
       return onAskLimit(ctx, from, message)
     case 'reaches':

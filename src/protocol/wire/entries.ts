@@ -19,6 +19,7 @@ import { stintsSchema } from './apart.js'
 import {
   addressesSchema,
   assignmentIdSchema,
+  closedSchema,
   entryText,
   exactly,
   hashSchema,
@@ -222,6 +223,8 @@ const entrySchemas = [
   }),
   // Gives a machine one of the limited uses of an invitation. No member serves it anything before this is committed.
   entry('redeem', { invitation: peerIdSchema, peer: peerIdSchema }),
+  // Closes tickets in the upper swarm, which confirms them all, but does not know who came with which.
+  entry('close', { tickets: closedSchema }),
   // Admits a peer to the run.
   entry('admit', {
     peer: peerIdSchema,

@@ -70,6 +70,8 @@ export type Revocation = Parsed<typeof revocationSchema>
 export const revocationSchema = z.strictObject({ who: peerIdSchema, alone: z.literal(true).optional() })
 /** Maximum number of revocations in one message, at up to 66 bytes each. */
 export const MAX_REVOKED = 256
+/** Closed tickets, by the key of the invitation or the id of the peer that signed it. */
+export const closedSchema = z.array(peerIdSchema).max(MAX_REVOKED).readonly()
 export const revocationsSchema = z.array(revocationSchema).max(MAX_REVOKED).readonly()
 
 export const votersSchema = z.array(peerIdSchema).min(1).max(MAX_VOTERS).readonly()

@@ -12,6 +12,7 @@ import { entrySchema } from './entries.js'
 import {
   addressesSchema,
   assignmentIdSchema,
+  closedSchema,
   exactly,
   hashSchema,
   index,
@@ -197,6 +198,8 @@ const toLeader = [
   message('leave', { reason: text }),
   // A replica asks the leader to revoke a peer, or an invitation and all who joined by it. `who` is the id or the key.
   message('shut-out', { who: peerIdSchema, reason: text }),
+  // A cluster tells the upper leader which tickets its revocations have closed.
+  message('closed', { tickets: closedSchema }),
   // A replica asks the leader to replace the run's stop rule.
   message('ask-limit', { stop: stopSchema }),
   // A replica lists the other replicas that it is connected to, whenever they change.

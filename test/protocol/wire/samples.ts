@@ -105,6 +105,7 @@ export const entries: fc.Arbitrary<Entry> = fc.oneof(
     reason: text,
   }),
   record({ ...place, kind: fc.constant('redeem' as const), invitation: peers, peer: peers }),
+  record({ ...place, kind: fc.constant('close' as const), tickets: fc.array(peers, { maxLength: 3 }) }),
   record({ ...place, kind: fc.constant('forget' as const), peer: peers }),
   record({ ...place, kind: fc.constant('revoke' as const), who: peers, reason: text }),
   record({
@@ -266,6 +267,7 @@ export const messages: fc.Arbitrary<Message> = fc.oneof(
     reason: text,
   }),
   record({ type: fc.constant('shut-out' as const), who: peers, reason: text }),
+  record({ type: fc.constant('closed' as const), tickets: fc.array(peers, { maxLength: 3 }) }),
   record({ type: fc.constant('offer' as const), manifest: manifests }),
   record({ type: fc.constant('base-ready' as const), through: fc.constant(null), assignment: assignments }),
   record({ type: fc.constant('part-ready' as const), manifest: manifests }),

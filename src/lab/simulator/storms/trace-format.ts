@@ -250,6 +250,8 @@ export class TraceFormatter {
         return `${place} ${entry.paused ? 'pause' : 'continue'} ${this.nameOf(entry.peer)}`
       case 'redeem':
         return `${place} redeem: a use of ${entry.invitation} for ${this.nameOf(entry.peer)}`
+      case 'close':
+        return `${place} close ${entry.tickets.join(', ')}`
       case 'forget':
         return `${place} forget ${this.nameOf(entry.peer)}`
       case 'speed':
@@ -343,6 +345,8 @@ export class TraceFormatter {
         return `${message.by} stops the whole run`
       case 'stopping':
         return 'stopping with the run'
+      case 'closed':
+        return `closed: ${message.tickets.join(', ')}`
       case 'ask-limit':
         return `stop the run at ${JSON.stringify(message.stop)}`
       case 'branching':

@@ -9,10 +9,12 @@ import { type Vector, wholeOf } from '../../../base/vectors.js'
 import type { EffectOf, NewEvent } from '../../../protocol/core/events.js'
 import { modelHeld } from '../../../protocol/core/following/newest.js'
 import type { Verdict } from '../../../protocol/core/ledger/entries.js'
+import { closedIn } from '../../../protocol/core/ledger/tickets.js'
 import type { FinalStats, Manifest, Message } from '../../../protocol/core/messages.js'
 import type { PeerSetup, PeerState } from '../../../protocol/core/state.js'
 import { reportOfRound } from '../../../protocol/core/upper/speaking.js'
 import { bytesUnder } from '../../../protocol/vectors/vector.js'
+import { MAX_REVOKED } from '../../../protocol/wire/fields.js'
 import type { Contributions } from '../contributions.js'
 import { type Dispatch, Driver, type Ending, type OutwardEffect } from '../driver.js'
 import { vectorBytes } from '../payload-check.js'
@@ -103,6 +105,7 @@ export class Speaker {
     const { mesh, send, warn } = this.parts
     switch (effect.type) {
       case 'send':
+        if (effect.message.type === 'pulse') this.#tellClosedTickets(effect.to)
         return send(effect.to, effect.message)
       case 'subscribe':
         return mesh.subscribe(effect.topic)
@@ -135,6 +138,13 @@ export class Speaker {
       default:
         throw new Error(`A cluster cannot carry out '${effect.type}' in the upper swarm.`)
     }
+  }
+
+  /** Repeated with every pulse, as the upper leader may change or lack its lease. */
+  #tellClosedTickets(leader: PeerId): void {
+    const { replica } = this.parts.cluster.state()
+    const tickets = replica === null ? [] : closedIn(replica.ledger).slice(-MAX_REVOKED)
+    if (tickets.length > 0) this.parts.send(leader, { type: 'closed', tickets })
   }
 
   async #fetchTheta(effect: EffectOf<'fetch-theta'>): Promise<void> {

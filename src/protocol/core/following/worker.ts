@@ -85,6 +85,7 @@ export function workerOnEntry(ctx: StepContext, entry: Entry): void {
     case 'no-op':
     case 'configure':
     case 'redeem':
+    case 'close':
     case 'admit':
     case 'forget':
     case 'validate':

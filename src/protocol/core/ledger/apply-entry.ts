@@ -88,6 +88,8 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
     }
     case 'redeem':
       return withUse(state, entry.invitation, entry.peer)
+    case 'close':
+      return { ...state, closed: [...(state.closed ?? []), ...entry.tickets] }
     case 'admit':
       return admit(state, entry)
     case 'evict': {

@@ -136,6 +136,7 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
     case 'limit':
     case 'tune':
     case 'redeem':
+    case 'close':
     case 'forget':
     case 'speed':
     case 'split':
