@@ -2,6 +2,7 @@
 #   skein lab peers/ablations.yaml          # about 20 minutes on 2 free cores; --quick: a few
 name: ablations
 run:
+  recipe: off
   model: { preset: nano, width: 32, context: 64 }   # 36k parameters
   data: { shards: 4 }
   inner: { batch: 8 }

@@ -4,6 +4,7 @@
 # Its peers wait for a leader, or keep training as a branch (run.apart) that is merged by one of four rules (run.merge).
 name: apart
 run:
+  recipe: off
   model: { preset: nano, width: 32, context: 32 }   # 35k parameters
   data: { shards: 8 }
   inner: { batch: 4 }

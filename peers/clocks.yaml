@@ -7,6 +7,7 @@ run:
   model: { kind: llama, preset: nano, width: 64, context: 64 }
   recipe: auto
   compression: { codec: int4 }
+  apart: wait
   startPeers: 4
   validation: { batches: 48 }
   stop: { steps: 1000 }

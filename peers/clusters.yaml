@@ -3,6 +3,7 @@
 # All rows run for the same time, not for the same number of steps.
 name: clusters
 run:
+  recipe: off
   model: { preset: nano, width: 32, context: 64 }   # 36k parameters
   data: { shards: 8 }
   inner: { batch: 8, scheduleSteps: 2500 }          # the steps that eight such devices take in that time

@@ -2,6 +2,7 @@
 #   skein lab peers/compression.yaml        # about 15 minutes on 2 free cores; --quick: a few
 name: compression
 run:
+  recipe: off
   model: { preset: nano, width: 32, context: 64 }   # 36k parameters
   data: { shards: 4 }
   inner: { batch: 8 }

@@ -3,6 +3,8 @@
 #   skein lab edge --corpus gcide.txt       # about 10 minutes on 2 free cores; --quick: a few
 name: edge
 run:
+  recipe: off
+  apart: wait
   model: { kind: llama, preset: nano, context: 64 } # 31k parameters
   data: { shards: 16 }
   # The devices stand for separate places, so each takes its own steps.

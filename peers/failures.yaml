@@ -3,6 +3,7 @@
 # All rows take the same number of local steps, so more seconds mean less goodput. A device that fails is away for a minute.
 name: failures
 run:
+  recipe: off
   model: { preset: nano, width: 32, context: 64 }   # 36k parameters
   data: { shards: 8 }
   inner: { batch: 8 }

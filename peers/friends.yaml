@@ -7,6 +7,7 @@ run:
   model: { kind: llama, preset: nano, width: 64, context: 64 }   # 75k parameters
   recipe: auto
   compression: { codec: int4 }
+  apart: wait
   validation: { batches: 48 }
   checkpoints: { everyVersions: 1000 }
   stop: { minutes: 5 }
@@ -56,7 +57,7 @@ sweep:
       one with AdamW:                               # no outer step, no compression, and the best learning rate
         run.inner.method: adamw
         run.inner.learningRate: { tune: [0.003, 0.0015, 0.006] }
-        run.compression: null
+        run.compression.codec: fp32
       one: {}
       two: { devices.count: 2, run.startPeers: 2 }
       three: { devices.count: 3, run.startPeers: 3 }
@@ -64,19 +65,21 @@ sweep:
       sixteen: { devices.count: 16, run.startPeers: 16 }
       # Data-parallel training is equivalent to one machine with the global batch. Muon costs relatively less with a larger
       # batch, so these times give the rows as many steps as the others have.
-      three in parallel: { run.inner.batch: 24, run.compression: null, devices.secondsPerStep: [0.579] }
-      eight in parallel: { run.inner.batch: 64, run.compression: null, devices.secondsPerStep: [0.615] }
-      sixteen in parallel: { run.inner.batch: 128, run.compression: null, devices.secondsPerStep: [0.627] }
+      three in parallel: { run.inner.batch: 24, run.compression.codec: fp32, devices.secondsPerStep: [0.579] }
+      eight in parallel: { run.inner.batch: 64, run.compression.codec: fp32, devices.secondsPerStep: [0.615] }
+      sixteen in parallel: { run.inner.batch: 128, run.compression.codec: fp32, devices.secondsPerStep: [0.627] }
       # The slow one takes ten times as long for a step. The far one needs the time of 34 steps to fetch the model.
       one and a slow one: { devices: { count: 2, secondsPerStep: [0.5, 5] }, run.startPeers: 2 }
       three and a slow one: { devices: { count: 4, secondsPerStep: [0.5, 0.5, 0.5, 5] }, run.startPeers: 4 }
       one and a far one:
         clusters: &two [{ name: home }, { name: far }]
+        run.outer.aggregate: false
         links: &thin [{ between: [home, far], bytesPerSecond: 20000, latencyMs: 40 }]
         devices.count: 2
         run.startPeers: 2
       three and a far one:
         clusters: *two
+        run.outer.aggregate: false
         links: *thin
         devices.count: 4
         peers: [{ name: a, cluster: home }, { name: b, cluster: home }, { name: c, cluster: home }, { name: d, cluster: far }]

@@ -2,6 +2,7 @@
 #   skein lab peers/heterogeneity-micro.yaml
 name: heterogeneity-micro
 run:
+  recipe: off
   model: { preset: micro }                          # 0.84M parameters
   data: { shards: 4 }
   inner: { batch: 8 }

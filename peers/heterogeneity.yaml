@@ -2,6 +2,7 @@
 #   skein lab peers/heterogeneity.yaml
 name: heterogeneity
 run:
+  recipe: off
   model: { preset: nano, width: 64, context: 64 }   # 121k parameters
   data: { shards: 4 }
   inner: { batch: 8 }

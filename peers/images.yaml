@@ -4,6 +4,7 @@
 name: images
 
 run:
+  recipe: off
   # Without --corpus, skein draws small images of eight patterns itself.
   model: { kind: resnet, preset: mini }
   inner: { batch: 32, learningRate: 3e-3 }

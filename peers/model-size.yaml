@@ -3,6 +3,7 @@
 # The paper's own sizes are presets: paper-20m, paper-60m and paper-150m.
 name: model-size
 run:
+  recipe: off
   model: { preset: nano, context: 64 }
   data: { shards: 4 }
   inner: { batch: 8 }                               # the same learning rate for all sizes

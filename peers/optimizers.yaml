@@ -2,6 +2,7 @@
 #   skein lab peers/optimizers.yaml         # about 30 minutes on 2 free cores; --quick: a few
 name: optimizers
 run:
+  recipe: off
   model: { preset: nano, width: 32, context: 64 }   # 36k parameters
   data: { shards: 4 }
   inner: { batch: 8 }

@@ -2,6 +2,8 @@
 #   skein lab peers/outer-rules.yaml --corpus tinyshakespeare.txt     # about 12 minutes on 2 free cores
 name: outer-rules
 run:
+  recipe: off
+  apart: wait
   # The devices stand for separate places, so each takes its own steps.
   inner: { shareSteps: false }
   model: { kind: llama, preset: nano, width: 64, context: 64 }

@@ -2,6 +2,7 @@
 #   skein lab palsgd-images --corpus fashion-mnist    # a folder in MNIST's format; about 10 minutes on 2 free cores
 name: palsgd-images
 run:
+  recipe: off
   model: { kind: resnet, preset: nano }             # 25k parameters
   data: { shards: 4 }
   inner: { batch: 16 }

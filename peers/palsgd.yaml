@@ -3,6 +3,7 @@
 #   skein lab palsgd --corpus gcide.txt     # about 10 minutes on 2 free cores; --quick: a few
 name: palsgd
 run:
+  recipe: off
   model: { kind: llama, preset: nano, context: 64 } # 31k parameters
   data: { shards: 4 }
   inner: { batch: 8, learningRate: 0.04 }           # the best of 0.02 to 0.08 for diloco-19

@@ -3,6 +3,7 @@
 #   skein lab paper --corpus gcide.txt --set run.data.tokenizer=gcide.json
 name: paper
 run:
+  recipe: off
   model: { preset: paper-20m, context: 64 }         # 6 layers of width 256
   data: { shards: 4 }
   inner: { batch: 8, learningRate: 0.001, minLearningRate: 0.0001 }

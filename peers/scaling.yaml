@@ -4,6 +4,9 @@
 #   skein scaling runs/scaling              # power laws, a held-out size, and when another cluster pays off
 name: scaling
 run:
+  recipe: off
+  apart: wait
+  compression: { codec: fp32 }
   model: { kind: llama, preset: nano, context: 64 }
   inner: { shareSteps: false }                      # each device stands for a cluster
   localSteps: 25

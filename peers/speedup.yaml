@@ -5,6 +5,7 @@ run:                                                # as in finetune.yaml
   adapter: {}
   recipe: auto
   compression: { codec: int4 }
+  apart: wait
   checkpoints: { everyVersions: 1000 }
 clusters: [{ name: home }]
 links: [{ within: home, bytesPerSecond: 125e6, latencyMs: 1 }]

@@ -7,6 +7,7 @@ run:
   model: { kind: llama, preset: nano, width: 64, context: 64 }   # 75k parameters
   recipe: auto
   compression: { codec: int4 }
+  apart: wait
   replicas: 1
   startPeers: 8
   validation: { batches: 48 }
@@ -25,7 +26,7 @@ sweep:
         devices.count: 1
         run.startPeers: 1
         run.inner.batch: 64
-        run.compression: null
+        run.compression.codec: fp32
         run.validation.batches: 6
         run.stop.steps: 2400
       75 steps, exact down: { run.localSteps: 75, run.compression.downlink: fp32 }

@@ -2,6 +2,7 @@
 #   skein lab peers/workers.yaml            # about 15 minutes on 2 free cores; --quick: a few
 name: workers
 run:
+  recipe: off
   model: { preset: nano, width: 32, context: 64 }   # 36k parameters
   inner: { batch: 8 }
   localSteps: 25

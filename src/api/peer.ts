@@ -9,12 +9,13 @@ import type { GivenOptions } from '../peer/options/table.js'
 import { runPeer } from '../peer/run-peer.js'
 import { onStopRequest } from '../peer/status/stop-requests.js'
 import { chooseRunFolder } from '../peer/store/run-folder.js'
+import { foundingDefaults } from '../peer/upgrade/founding-defaults.js'
 import type { EventRecord } from '../protocol/core/reports.js'
 import { layoutAssignments } from '../protocol/swarmfile/data-layout.js'
 import { emulated } from '../protocol/swarmfile/devices.js'
 import type { SwarmFile } from '../protocol/swarmfile/schema.js'
 import { readTicket } from '../protocol/wire/ticket.js'
-import { type SwarmDescription, swarmOf } from './swarm.js'
+import { documentOf, type SwarmDescription, swarmOf } from './swarm.js'
 
 /**
  * Options of `createPeer`. The inherited ones are as in `skein peer --help` and `skein join --help`. By default there is
@@ -57,7 +58,7 @@ export function createPeer(request: PeerRequest): Peer {
   const { name, onRecord = () => {} } = request
   const swarm =
     request.swarm === undefined ? null : swarmOf(request.swarm, undefined, layoutAssignments(request))
-  const options = optionsOf(request, swarm)
+  const options = withFoundingDefaults(optionsOf(request, swarm), request)
   const stopping = new AbortController()
   const unwatch = onStopRequest(options.folder, [name], () => stopping.abort())
   const outcome = runPeer(options, onRecord, stopping.signal).finally(unwatch)
@@ -70,6 +71,12 @@ export function createPeer(request: PeerRequest): Peer {
       return outcome
     },
   }
+}
+
+function withFoundingDefaults(options: PeerOptions, request: PeerRequest): PeerOptions {
+  if (!options.resume || request.swarm === undefined) return options
+  const kept = foundingDefaults(options.folder, documentOf(request.swarm))
+  return { ...options, swarm: swarmOf(request.swarm, undefined, [...layoutAssignments(request), ...kept]) }
 }
 
 function optionsOf(request: PeerRequest, swarm: SwarmFile | null): PeerOptions {

@@ -1,7 +1,8 @@
 // Describes a swarm in a program: by the path of a swarm file, or by an object with the same content.
 import type * as z from 'zod'
-import { readSwarmFile } from '../peer/swarm-source.js'
-import { type Checks, parseSwarmFile } from '../protocol/swarmfile/parse.js'
+import { openSwarmFile, swarmIn } from '../peer/swarm-source.js'
+import { SwarmDocument } from '../protocol/swarmfile/document.js'
+import { type Checks, validated } from '../protocol/swarmfile/parse.js'
 import type { SwarmFile, swarmFileSchema } from '../protocol/swarmfile/schema.js'
 
 type Keys = z.input<typeof swarmFileSchema>
@@ -22,13 +23,18 @@ type Constant<Value> = { readonly [Key in keyof Value]: Constant<Value[Key]> }
  */
 export type SwarmDescription = string | Constant<Omit<Keys, 'peers' | 'sweep'> & Partial<Pick<Keys, 'peers'>>>
 
+/** Every JSON document is valid YAML. @throws UserError */
+export const documentOf = (description: SwarmDescription): SwarmDocument =>
+  typeof description === 'string'
+    ? openSwarmFile(description)
+    : new SwarmDocument(JSON.stringify(description), 'the swarm given')
+
 /** @param more extra checks, as for `parseSwarmFile` @throws UserError with a list of all problems */
 export function swarmOf(
   description: SwarmDescription,
   more?: Checks,
   set: readonly string[] = [],
 ): SwarmFile {
-  if (typeof description === 'string') return readSwarmFile(description, set, more)
-  // Every JSON document is valid YAML.
-  return parseSwarmFile(JSON.stringify(description), 'the swarm given', set, more)
+  const document = documentOf(description)
+  return typeof description === 'string' ? swarmIn(document, set, more) : validated(document.with(set), more)
 }

@@ -139,7 +139,7 @@ describe('skein plan', () => {
   ]
   for (const [what, own, shown] of cases)
     it(`recommends settings that combine with ${what}`, async () => {
-      const set = ['run.recipe=null', ...own]
+      const set = ['run.recipe=off', ...own]
       const { stdout } = await answer(['plan', 'recipe.yaml', ...set.flatMap((one) => ['--set', one])], place)
       assert.match(stdout, shown)
       const [, best] = /\nbest: --set (.*)/.exec(stdout) ?? assert.fail(stdout)

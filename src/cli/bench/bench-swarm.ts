@@ -29,6 +29,7 @@ export const benchPeers = ['anser', 'branta', 'cygnus', 'fulmar', 'petrel'] as c
 export const fiveVoters = (run: object, slowdown: number) => ({
   run: {
     model: { preset: 'nano' },
+    recipe: 'off',
     inner: { batch: 2 },
     startPeers: benchPeers.length,
     replicas: benchPeers.length,

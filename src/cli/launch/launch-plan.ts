@@ -9,6 +9,7 @@ import { restoreStage } from '../../peer/join/stage-folders.js'
 import { checkDeadline } from '../../peer/options/deadline.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import { lastingPath, openSwarmFile, readSwarmFile, swarmIn } from '../../peer/swarm-source.js'
+import { foundingDefaults } from '../../peer/upgrade/founding-defaults.js'
 import { assignment, keyOf, sets } from '../../protocol/swarmfile/assignments.js'
 import type { SwarmDocument } from '../../protocol/swarmfile/document.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
@@ -105,6 +106,11 @@ function swarmOf(
   )
 }
 
+const withFoundingDefaults = (options: LaunchOptions, document: SwarmDocument, folder: string) => [
+  ...options.set,
+  ...foundingDefaults(folder, document.with(options.set)),
+]
+
 async function newRun(typed: LaunchOptions, named: string | undefined, io: Io): Promise<Request> {
   const file = named ?? (typed.from === undefined && !typed.private && !typed.command ? 'trio' : 'solo')
   const document = openSwarmFile(file)
@@ -167,7 +173,8 @@ async function resumedRun(
     command: again,
   }
   const options = { ...saved, corpus: typed.corpus ?? (await findResumedCorpus(resuming, noteOn(io))) }
-  const next = name === undefined ? await beginNextStage(folder, document, swarm, options, io) : null
+  const kept = { ...options, set: withFoundingDefaults(options, document, folder) }
+  const next = name === undefined ? await beginNextStage(folder, document, swarm, kept, io) : null
   return { document, original: given.file, options: next ?? options, folder, isNextStage: next !== null }
 }
 
@@ -185,6 +192,7 @@ async function completed(
   const folder =
     request.folder ?? (options.resume ? folderFor(swarmOf({ document, ...request }), options, io) : null)
   const resumed = options.resume ? folder : null
+  if (resumed !== null) options.set = withFoundingDefaults(options, document, resumed)
   const typedStop = typed.set.filter(sets('run.stop'))
   const read = swarmOf(
     { document, options },

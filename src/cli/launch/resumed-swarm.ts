@@ -126,7 +126,7 @@ async function fromFolder(folder: string, genesis: Genesis, set: readonly string
   return {
     text: stringify({
       name,
-      run: { model, data, recipe },
+      run: { model, data, recipe: recipe ?? 'off' },
       clusters: [...named].map((name) => ({ name })),
       peers: all,
     }),

@@ -26,7 +26,7 @@ export function crowdPlanLines(name: string, plan: CrowdPlan, columns: number): 
     ...tableLines(choices, isAggregated ? columnsOf : [...columnsOf, upperColumn], columns),
     ...(isAggregated
       ? [
-          `the rows with clusters need --set run.outer.aggregate=true: up to ${maxTeam} machines of a cluster then send one average`,
+          `in the rows with clusters, up to ${maxTeam} machines of a cluster send one average (run.outer.aggregate)`,
         ]
       : []),
     ...(choices.every(({ isAllowed }) => isAllowed)

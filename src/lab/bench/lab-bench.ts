@@ -15,6 +15,7 @@ const trial = `
 name: bench
 run:
   model: { preset: nano, width: 64, context: 64 }
+  recipe: off
   localSteps: 50
   startPeers: 4
   replicas: 1

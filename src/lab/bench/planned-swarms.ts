@@ -31,6 +31,7 @@ export function planFigures(of: Pick<Forecast, keyof PlanFigures>): PlanFigures 
 
 const run = {
   model: { preset: 'nano' },
+  recipe: 'off',
   inner: { batch: 2 },
   localSteps: 25,
   startPeers: 4,

@@ -11,7 +11,7 @@ import {
 import { withRunTemplate } from '../../peer/dataset/run-template.js'
 import { loadOwnText } from '../../peer/dataset/site-dataset.js'
 import { runFigures } from '../../peer/setup.js'
-import { withOverlap } from '../../protocol/recipe/fitting.js'
+import { fitToWorkers, withOverlap } from '../../protocol/recipe/fitting.js'
 import { type PlannedRecipe, plannedRecipe } from '../../protocol/recipe/pretraining.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
@@ -48,7 +48,8 @@ export async function plannedRun(
   const { layout, predictions } = architectureOf(run.model, data, run.adapter)
   const facts = { parameters: layout.size, machines: machinesOf(run, { machines: file.peers.length }) }
   const steps = scheduledSteps(run, predictions, data.figures?.epochPlan)
-  return { file: { ...file, run }, data, recipe: plannedRecipe(run, facts, steps) }
+  const fitted = isPrivate(run) ? run : fitToWorkers(run, file)
+  return { file: { ...file, run: fitted }, data, recipe: plannedRecipe(run, facts, steps) }
 }
 
 async function fittedForPlan(

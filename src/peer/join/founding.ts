@@ -1,7 +1,7 @@
 // The start of a run: its genesis, made once by the founder and stored by every peer, and who may join.
 
 import { randomUUID } from 'node:crypto'
-import { readFile } from 'node:fs/promises'
+import { readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
@@ -74,10 +74,13 @@ export async function saveGenesis(path: string, genesis: Genesis): Promise<void>
 }
 
 /** The genesis in a run folder; null if there is none. */
-export async function loadGenesis(path: string): Promise<Genesis | null> {
+export const loadGenesis = async (path: string): Promise<Genesis | null> => storedGenesis(path)
+
+/** The same, for callers that cannot wait. */
+export function storedGenesis(path: string): Genesis | null {
   let text: string
   try {
-    text = await readFile(path, 'utf8')
+    text = readFileSync(path, 'utf8')
   } catch (error) {
     if (errorCode(error) === 'ENOENT') return null
     throw error

@@ -8,7 +8,7 @@ import { UserError } from '../../base/user-error.js'
 import { type Roster, revocationsIn } from '../../protocol/core/ledger/tickets.js'
 import type { Address } from '../../protocol/core/messages.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
-import { withAggregation } from '../../protocol/recipe/fitting.js'
+import { fitToWorkers } from '../../protocol/recipe/fitting.js'
 import { isExternal, isLoop } from '../../protocol/swarmfile/external.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
 import {
@@ -136,7 +136,7 @@ export async function foundNewRun(
   const isListed = swarm.clusters.some(({ name }) => name === cluster)
   const clusters = isListed ? swarm.clusters : [{ name: cluster }, ...swarm.clusters]
   const founded = withStopRule(
-    foundRun({ ...swarm, clusters }, manifest, start, self, withAggregation(run, swarm.clusters.length)),
+    foundRun({ ...swarm, clusters }, manifest, start, self, fitToWorkers(run, swarm, launch.machines)),
     rule,
   )
   const planned = withPlan(founded, runFigures({ run, ...start }, dataset, external?.tensors))

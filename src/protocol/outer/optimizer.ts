@@ -83,3 +83,7 @@ function optimizerOf(method: OuterMethod): OuterOptimizer {
     },
   }
 }
+
+/** Whether the method treats every Nth contribution differently. */
+export const hasCycle = ({ method, formulas }: OuterConfig): boolean =>
+  formulas ? formulas.milestone !== undefined : outerOptimizer(method).slots.includes('buffer')

@@ -2,6 +2,7 @@
 
 import { toTwoDigits } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
+import { hasCycle } from '../outer/optimizer.js'
 import type { TokenSplit } from '../ports/trainer.js'
 import { allows, obstacleTo, remedyFor } from '../swarmfile/combinations.js'
 import { type FittedValues, withValues } from '../swarmfile/fitted.js'
@@ -9,6 +10,7 @@ import type { Packing } from '../swarmfile/genesis.js'
 import { innerSchema, replayWeight, replayWeightForVariedFacts } from '../swarmfile/inner-schema.js'
 import { isPrivate } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
+import type { SwarmFile } from '../swarmfile/schema.js'
 import { isFineTune, recipeChooses, trainsClassifier } from './choices.js'
 import { type EpochPlan, epochCount, stepsOfEpochs } from './epochs.js'
 import { chooseAdapterOptimizer } from './optimizer.js'
@@ -120,13 +122,20 @@ export function fitToLength(
 }
 
 /**
- * Turns on aggregation within clusters by default. A swarm file that lists several clusters has to opt in, or ask for shared steps, because
- * aggregation changes how much work a version stands for.
+ * Fits the outer step to the workers. With the recipe, each cluster acts as one. Without it, N of Alg. 3 is the number
+ * of workers that the run begins with, as far as the activation allows.
+ *
+ * @param machines how many are started for the run
  */
-export const withAggregation = (run: RunConfig, listedClusters: number): RunConfig =>
-  run.recipe !== undefined && (listedClusters === 1 || run.inner.shareSteps) && allows(run, 'aggregate')
-    ? withValues(run, { 'outer.aggregate': run.outer.aggregate ?? true })
-    : run
+export function fitToWorkers(run: RunConfig, file: SwarmFile, machines = file.peers.length): RunConfig {
+  const { aggregate, activation } = run.outer
+  if (run.recipe !== undefined && allows(run, 'aggregate'))
+    return withValues(run, { 'outer.aggregate': aggregate ?? true })
+  if (!file.fitsBufferSize || !hasCycle(run.outer)) return run
+  const clusters = new Set(file.peers.map(({ cluster }) => cluster)).size
+  const workers = aggregate && clusters > 1 ? clusters : Math.max(machines, run.startPeers)
+  return withValues(run, { 'outer.bufferSize': Math.min(workers, Math.floor(1 / activation)) })
+}
 
 /** Models of this size train on GPUs, which would wait for seconds in every round while the update is encoded and sent. */
 const minOverlapParameters = 2 ** 24

@@ -19,6 +19,7 @@ export const fittedKeys = [
   'inner.weightDecay',
   'model.context',
   'outer.aggregate',
+  'outer.bufferSize',
 ] as const
 
 /** Null for a key that is not set. */

@@ -316,6 +316,7 @@ function differences(mine: unknown, theirs: unknown, path: string, places: Place
     )
   }
   if (textOf(mine) === textOf(theirs)) return []
+  if (path === 'apart' && (mine ?? 'wait') === (theirs ?? 'wait')) return []
   if (path === 'given' && textOf(withoutLaterKeys(mine)) === textOf(withoutLaterKeys(theirs))) return []
   return [`${path || 'the configuration'} is ${textOf(mine)} ${places[0]} and ${textOf(theirs)} ${places[1]}`]
 }

@@ -5,6 +5,7 @@ import { crossChecks } from './checks/cross-checks.js'
 import { withCountedPeers } from './devices.js'
 import { SwarmDocument } from './document.js'
 import { type Problem, problemsOf } from './issues.js'
+import { withRecipeDefaults } from './recipe-defaults.js'
 import { type SwarmFile, swarmFileSchema } from './schema.js'
 import { group } from './unvalidated.js'
 
@@ -39,12 +40,14 @@ export function checked(written: unknown): {
   readonly swarm: SwarmFile | null
   readonly problems: readonly Problem[]
 } {
-  const value = withCountedPeers(written)
+  const value = withRecipeDefaults(group(withCountedPeers(written)))
   const parsed = swarmFileSchema.safeParse(value, { reportInput: true })
   const own = parsed.success ? [] : parsed.error.issues.flatMap(problemsOf)
   const problems = [...own, ...crossChecks(value)]
   if (!parsed.success || problems.length > 0) return { swarm: parsed.data ?? null, problems }
-  return { swarm: { ...parsed.data, run: withRecipe(parsed.data.run, group(value).run) }, problems }
+  const run = withRecipe(parsed.data.run, value.run)
+  const isOpen = (run.recipe ?? run.hierarchy ?? group(group(value.run).outer).bufferSize) === undefined
+  return { swarm: { ...parsed.data, run, ...(isOpen && { fitsBufferSize: true }) }, problems }
 }
 
 const sweepError = (source: string): UserError =>

@@ -41,7 +41,7 @@ export const outerSchema = z.strictObject({
   bufferSize: count
     .default(4)
     .describe(
-      'N in Alg. 3: contributions per momentum update, or per step if the optimizer steps on their mean.',
+      'N in Alg. 3: contributions per momentum update, or per step if the optimizer steps on their mean. Unless it is set, a flat run takes the number of its workers.',
     ),
   activation: z.number().nonnegative().default(0).describe('c in Alg. 3, between 0 and 1/N.'),
   staleness: z
@@ -54,7 +54,7 @@ export const outerSchema = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      'Whether each cluster acts as one worker: its machines average their pseudo-gradients, and only the average leaves the cluster. It has no effect while all peers are in one cluster. The recipe turns it on if the file lists only one.',
+      'Whether each cluster acts as one worker: its machines average their pseudo-gradients, and only the average leaves the cluster. It has no effect while all peers are in one cluster. The recipe turns it on.',
     ),
   compensation: z
     .number()
@@ -124,7 +124,7 @@ export const compressionSchema = z.strictObject({
     .enum([...codecNames, 'auto'])
     .default('fp32')
     .describe(
-      'Compression of pseudo-gradients: none (`fp32`), 16, 8, 4 or 2 bits per value, or only the largest values (`topk`). With `auto`, the recipe uses 2 bits if several workers or teams train all weights on one dataset, and otherwise 4. Without timed rounds, each worker chooses the most precise codec that its link can carry while it trains.',
+      'Compression of pseudo-gradients: none (`fp32`), 16, 8, 4 or 2 bits per value, or only the largest values (`topk`). With `auto`, the default under the recipe, it uses 2 bits if several workers or teams train all weights on one dataset, and otherwise 4. Without timed rounds, each worker chooses the most precise codec that its link can carry while it trains.',
     ),
   downlink: z
     .enum([...codecNames, 'auto'])
@@ -185,10 +185,11 @@ export const runSchema = z.strictObject({
       'Freezes the model of `warmStart`, and trains low-rank adapters (LoRA) for it. By default all weights are trained.',
     ),
   recipe: z
-    .literal('auto')
+    .enum(['auto', 'off'])
+    .transform((recipe) => (recipe === 'auto' ? recipe : undefined))
     .optional()
     .describe(
-      'Lets the leader choose the inner optimizer, the learning rates, the length of rounds and the outer step, and adapt them as workers join and leave. Any of these that the file sets is kept. By default the values and defaults of this page apply.',
+      'With `auto`, the leader chooses the inner optimizer, the learning rates, the length of rounds and the outer step, and adapts them as workers join and leave. Any of these that the file sets is kept. With `off`, the defaults of this page apply. It is `auto` unless the file sets `outer.method` or `hierarchy`.',
     ),
   given: z
     .array(z.enum(recipeKeys))
@@ -239,7 +240,7 @@ export const runSchema = z.strictObject({
     .enum(['wait', 'train'])
     .optional()
     .describe(
-      'What a worker does after 20 seconds without a leader: `wait`, the default, or `train` on with the peers that it can reach. Their progress is merged once there is a leader again.',
+      'What a worker does after 20 seconds without a leader: `wait`, or `train` on with the peers that it can reach. Their progress is merged if the run gets a leader again. It trains by default under the recipe, and otherwise waits.',
     ),
   merge: z
     .enum(['auto', 'better', 'average', 'sum'])

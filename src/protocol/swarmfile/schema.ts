@@ -281,4 +281,7 @@ export type PeerConfig = z.infer<typeof peerSchema>
 export type FaultsConfig = z.infer<typeof faultsSchema>
 export type SweepConfig = z.infer<typeof sweepSchema>
 /** One run. */
-export type SwarmFile = Omit<z.infer<typeof swarmFileSchema>, 'sweep'>
+export type SwarmFile = Omit<z.infer<typeof swarmFileSchema>, 'sweep'> & {
+  /** Set if neither the file nor the recipe chooses `run.outer.bufferSize`. */
+  readonly fitsBufferSize?: true
+}

@@ -59,7 +59,7 @@ const lessons = {
 const training = (context: number, steps: number) =>
   [
     ...[
-      'recipe=null',
+      'recipe=off',
       'stop={versions: 1}',
       'outer.method=sgd',
       'outer.learningRate=1',

@@ -343,7 +343,7 @@ describe('The published chat template', function () {
             const steps = lesson === 'calls' ? 150 : 50
             writeFileSync(join(place.folder, `${run}.jsonl`), jsonLines(chat).repeat(40))
             const settings = [
-              'recipe=null',
+              'recipe=off',
               'stop={versions: 1}',
               'outer={method: sgd, learningRate: 1}',
               'compression.codec=fp32',

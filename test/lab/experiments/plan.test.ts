@@ -11,7 +11,7 @@ import { small } from '../../protocol/swarmfile/swarm-files.js'
 import { madeRun } from './records.js'
 
 const parsed = (sweep: string) =>
-  parseSweep(new SwarmDocument(`${small}sweep:\n${sweep}`, 'test.yaml'), false)
+  parseSweep(new SwarmDocument(`${small}run: { recipe: off }\nsweep:\n${sweep}`, 'test.yaml'), false)
 
 /** Completes a sweep with made-up results, and returns what ran at each turn. */
 function carriedOut(sweep: ReturnType<typeof parsed>, measure: (run: Run) => Measures) {

@@ -21,7 +21,7 @@ import { readSwarmFile, readSwarmText } from '../../../src/peer/swarm-source.js'
 import type { Report } from '../../../src/protocol/core/reports.js'
 import { sequencesIn } from '../../../src/protocol/inner/conversations.js'
 import type { CorpusSummary } from '../../../src/protocol/ports/corpus-summary.js'
-import { withAggregation } from '../../../src/protocol/recipe/fitting.js'
+import { fitToWorkers } from '../../../src/protocol/recipe/fitting.js'
 import { withValues } from '../../../src/protocol/swarmfile/fitted.js'
 import { genesisText, parseGenesis } from '../../../src/protocol/swarmfile/genesis.js'
 import { withFiles } from '../../data/files.js'
@@ -152,12 +152,17 @@ describe('A new run', () => {
     assert.throws(() => checkSameFile(genesis, joining('run.seed=7')), /seed is \d+ in the run and 7/)
   })
 
-  it('aggregates within clusters if it has a recipe and lists one, unless that is turned off or impossible', () => {
-    const chosen = (clusters: number, ...set: string[]) =>
-      withAggregation(readSwarmFile('solo', set).run, clusters).outer.aggregate
-    assert.deepEqual([chosen(1), chosen(2), chosen(1, 'run.outer.aggregate=false')], [true, undefined, false])
-    for (const set of ['run.recipe=null', 'run.compression.codec=topk', 'run.roundsAhead=1'])
-      assert.equal(chosen(1, set), undefined, set)
+  it('aggregates within clusters if it has a recipe, unless that is turned off or impossible', () => {
+    const chosen = (...set: string[]) => {
+      const file = readSwarmFile('pretrain', set)
+      return fitToWorkers(file.run, file).outer.aggregate
+    }
+    assert.deepEqual(
+      [chosen(), chosen('clusters.1={name: far}'), chosen('run.outer.aggregate=false')],
+      [true, true, false],
+    )
+    for (const set of ['run.recipe=off', 'run.compression.codec=topk', 'run.roundsAhead=1'])
+      assert.equal(chosen(set), undefined, set)
   })
 
   it('keeps a context that was given, and counts what is too long for it', async () => {
@@ -229,7 +234,7 @@ describe('A new run', () => {
   })
 
   it('never lets the rate rise above its peak', async () => {
-    const low = ['run.recipe=null', 'run.inner.learningRate=2e-5']
+    const low = ['run.recipe=off', 'run.inner.learningRate=2e-5']
     assert.equal((await founded(chats(20), ...low)).genesis.run.inner.minLearningRate, 2e-6)
     assert.equal(
       (await founded(chats(20), low[0], 'run.inner.learningRate=1e-3')).genesis.run.inner.minLearningRate,
@@ -247,7 +252,7 @@ describe('The end of a fine-tune', () => {
   it("is in epochs, in place of a ready-made file's", () => {
     for (const file of ['solo', 'peers/trio.yaml']) assert.deepEqual(endOf(file, from), { epochs: 'auto' })
     assert.deepEqual(endOf('solo'), { versions: 24 })
-    assert.deepEqual(endOf('solo', from, 'run.recipe=null'), { versions: 24 })
+    assert.deepEqual(endOf('solo', from, 'run.recipe=off'), { versions: 24 })
   })
 
   it('is the one that the user names', async () => {

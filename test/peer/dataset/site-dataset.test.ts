@@ -54,7 +54,7 @@ describe("A site's dataset", () => {
 describe('What a federated run does not support', () => {
   const cases = {
     'run.hierarchy={}': /divides one dataset among its clusters/,
-    'run.recipe=null': /set run\.recipe=auto/,
+    'run.recipe=off': /set run\.recipe=auto/,
     'run.roundsAhead=1': /before a site's share is known/,
     'run.fragments={count: 2}': /sites may skip rounds/,
     'run.inner.method=gradient': /can be recovered from its gradient/,

@@ -6,7 +6,7 @@ import { small } from './swarm-files.js'
 
 const fileOf = (devices: string) =>
   parseSwarmFile(
-    `name: x\nclusters: [{ name: a }, { name: b }]\ndevices: ${devices}\nrun: { data: { shards: 2000 } }\n`,
+    `name: x\nclusters: [{ name: a }, { name: b }]\ndevices: ${devices}\nrun: { recipe: off, data: { shards: 2000 } }\n`,
     'test.yaml',
   )
 
@@ -52,7 +52,7 @@ describe('The devices of a swarm file', () => {
 
   it('are also slowed down by the factor of each peer', () => {
     const emulations = (text: string) => {
-      const file = parseSwarmFile(`${small}${text}\n`, 'test.yaml', ['peers.1.slowdown=2'])
+      const file = parseSwarmFile(`${small}${text}\n`, 'test.yaml', ['run.recipe=off', 'peers.1.slowdown=2'])
       return file.peers.map((peer) => emulated(file, peer))
     }
     assert.deepEqual(

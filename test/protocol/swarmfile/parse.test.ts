@@ -200,7 +200,7 @@ describe('A swarm file', () => {
     ['more replicas than peers', 'run: { replicas: 3 }', /run\.replicas is 3, but the file lists 2 peers/],
     [
       'fewer shards than peers',
-      'run: { data: { shards: 1 } }',
+      'run: { recipe: off, data: { shards: 1 } }',
       /run\.data\.shards is 1, but the file lists 2 peers/,
     ],
     [

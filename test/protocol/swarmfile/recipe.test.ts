@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { pacingOf } from '../../../src/protocol/outer/pacing.js'
+import { canonicalJson } from '../../../src/protocol/swarmfile/canonical-json.js'
 import { parseSwarmFile } from '../../../src/protocol/swarmfile/parse.js'
 import { problemsWith, small } from './swarm-files.js'
 
@@ -46,7 +47,10 @@ describe('A swarm file with a recipe', () => {
 
   it('needs no shard for each peer', () => {
     assert.equal(runWith('run.data.shards=1').data.shards, 1)
-    assert.match(problemsWith(small, ['run.data.shards=1']), /each needs a shard of its own/)
+    assert.match(
+      problemsWith(small, ['run.recipe=off', 'run.data.shards=1']),
+      /each needs a shard of its own/,
+    )
   })
 
   it('is refused with a hierarchy, with a remedy that works', () => {
@@ -58,7 +62,7 @@ describe('A swarm file with a recipe', () => {
 
 describe('A swarm file without a recipe', () => {
   it('gets no new keys, which would change the id of its run', () => {
-    const { run } = parseSwarmFile(small, 'test.yaml')
+    const run = JSON.parse(canonicalJson(parseSwarmFile(small, 'test.yaml', ['run.recipe=off']).run))
     assert.deepEqual(['recipe' in run, 'given' in run, 'feedback' in run.compression], [false, false, false])
     assert.equal(run.inner.method, 'adamw')
   })

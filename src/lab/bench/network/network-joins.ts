@@ -20,7 +20,13 @@ const textBytes = 1_000_000
  */
 const swarm = {
   name: 'joins',
-  run: { model: { preset: 'nano' }, inner: { batch: 2 }, localSteps: 20, stop: { versions: 1_000_000 } },
+  run: {
+    model: { preset: 'nano' },
+    recipe: 'off',
+    inner: { batch: 2 },
+    localSteps: 20,
+    stop: { versions: 1_000_000 },
+  },
   clusters: [{ name: 'one' }],
   peers: [{ name: 'founder', cluster: 'one', slowdown: 20 }],
 }

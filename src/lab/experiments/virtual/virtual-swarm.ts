@@ -9,7 +9,7 @@ import type { EventRecord } from '../../../protocol/core/reports.js'
 import { stepCost } from '../../../protocol/inner/muon-work.js'
 import { contributingMs, outerStepMs } from '../../../protocol/outer/round-costs.js'
 import type { EngineInfo } from '../../../protocol/ports/trainer.js'
-import { withAggregation } from '../../../protocol/recipe/fitting.js'
+import { fitToWorkers } from '../../../protocol/recipe/fitting.js'
 import { paceChanges, secondsPerStep } from '../../../protocol/swarmfile/devices.js'
 import { type Genesis, textLengthOf } from '../../../protocol/swarmfile/genesis.js'
 import { LinkQueues } from '../../../protocol/swarmfile/link-queues.js'
@@ -77,7 +77,7 @@ export function virtualSwarm(file: SwarmFile, virtual: VirtualSwarm): SimulatedS
   }))
   const common = {
     // In a federated run, the key also says which simulated machines are one site.
-    run: isPrivate(run) ? run : withAggregation(run, file.clusters.length),
+    run: isPrivate(run) ? run : fitToWorkers(run, file),
     devices,
     seed: run.seed,
     network: localNetwork,

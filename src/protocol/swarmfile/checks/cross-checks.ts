@@ -74,7 +74,7 @@ function* counts(file: Unvalidated): Iterable<Problem> {
   if (typeof replicas === 'number' && replicas > peers)
     yield about('run.replicas', `is ${replicas}, but ${listed}`)
   const shards = group(data).shards ?? defaults.data.shards
-  if (typeof shards === 'number' && shards < peers && recipe === undefined)
+  if (typeof shards === 'number' && shards < peers && recipe !== 'auto')
     yield about('run.data.shards', `is ${shards}, but ${listed}; each needs a shard of its own`)
 }
 

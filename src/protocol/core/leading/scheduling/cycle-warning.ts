@@ -1,6 +1,6 @@
 // Warns if the buffer size N of Alg. 3 is far from the number of workers, in a run without a recipe to adapt it.
 
-import { outerOptimizer } from '../../../outer/optimizer.js'
+import { hasCycle } from '../../../outer/optimizer.js'
 import { type LedgerState, presentWorkers } from '../../ledger/ledger.js'
 import { type StepContext, warn } from '../../step-context.js'
 import { teammatesIn } from '../../teams/grouping.js'
@@ -13,11 +13,8 @@ const settlingCycles = 2
 /** Warns if the entry between these two ledger states starts a mismatch. A lasting mismatch is reported only once. */
 export function warnOfBufferSizeMismatch(ctx: StepContext, before: LedgerState, after: LedgerState): void {
   const { run, isUpper } = ctx.state.setup
-  const { method, formulas, bufferSize: N } = run.outer
-  const hasCycle = formulas
-    ? formulas.milestone !== undefined
-    : outerOptimizer(method).slots.includes('buffer')
-  if (run.recipe !== undefined || !hasCycle) return
+  const { formulas, bufferSize: N } = run.outer
+  if (run.recipe !== undefined || !hasCycle(run.outer)) return
   const workersIn = (ledger: LedgerState) => presentWorkers(ledger).length - teammatesIn(ledger, run)
   const isMismatched = (ledger: LedgerState): boolean => {
     if (ledger.version < settlingCycles * N || ledger.finished !== null) return false
