@@ -2,7 +2,9 @@
 
 import { computeThreads } from '../base/node/compute-threads.js'
 import { UserError } from '../base/user-error.js'
+import { ticketForFounder } from '../peer/join/founding.js'
 import { checkDeadline } from '../peer/options/deadline.js'
+import { checkEffects } from '../peer/options/idle-options.js'
 import type { PeerOptions, PeerOutcome } from '../peer/options/peer-options.js'
 import { resolveOptions } from '../peer/options/resolve.js'
 import type { GivenOptions } from '../peer/options/table.js'
@@ -100,6 +102,8 @@ function optionsOf(request: PeerRequest, swarm: SwarmFile | null): PeerOptions {
     own?.listen ?? [swarm === null ? '/ip4/0.0.0.0/tcp/0' : '/ip4/127.0.0.1/tcp/0']
   const resolved = resolveOptions(request, { listen, microBatch: own?.microBatch, corpus: own?.corpus })
   checkDeadline(resolved, [], Date.now())
+  checkEffects(request, resolved.listen, swarm?.run)
+  if (founder && !resume && invited !== null) throw ticketForFounder(name)
   return {
     ...resolved,
     swarm,

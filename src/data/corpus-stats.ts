@@ -4,11 +4,12 @@ import type {
   ColumnPair,
   CorpusSummary,
   Dropped,
+  IdleKey,
   LeftOut,
   Noise,
   UnusedPart,
 } from '../protocol/ports/corpus-summary.js'
-import type { DataLayout } from '../protocol/swarmfile/data-layout.js'
+import { columnKeys, type DataLayout } from '../protocol/swarmfile/data-layout.js'
 import { ChatStats } from './chat/chat-stats.js'
 import { UnusableConversation, type Unused } from './chat/conversation.js'
 import { quoted } from './chat/values.js'
@@ -134,7 +135,6 @@ export class CorpusStats {
   }
 
   get warnings(): readonly string[] {
-    const hasColumns = [...this.#files.values()].some((file) => file.column !== undefined)
     const special = this.#special
     const { suggested } = this
     const column = this.asked.column ?? this.asked.answerColumn
@@ -150,17 +150,24 @@ export class CorpusStats {
         : [
             `Messages contain a special token, such as ${special.token}, in ${special.count} of the conversations. The model takes it for a control token, not for text, and may stop there. Remove it from the messages; the chat template adds these tokens.`,
           ]),
-      ...(this.asked.speaker === undefined ||
-      [...this.#files.values()].some(({ form }) => form === 'WhatsApp')
-        ? []
-        : [
-            `The speaker ${quoted(this.asked.speaker)} was requested, but no WhatsApp chat with that person was found.`,
-          ]),
       ...this.grown.map((path) => `${path} grew while it was being read; the added text is left out.`),
-      ...(column === undefined || hasColumns
-        ? []
-        : [`The column \`${column}\` was requested, but the dataset has no columns: all of it is read.`]),
+      ...this.idle.map(
+        ({ key, why }) => `${asOptions({ [key]: this.asked[key] })} has no effect, because ${why}.`,
+      ),
     ]
+  }
+
+  /** What was asked for, but applies to none of the files. */
+  get idle(): readonly IdleKey[] {
+    const files = [...this.#files.values()]
+    const lacksColumns = files.every(({ column }) => column === undefined)
+    const lacksChats = files.every(({ form }) => form !== 'WhatsApp')
+    return [
+      ...(lacksColumns ? columnKeys.map((key) => ({ key, why: 'the dataset has no columns' })) : []),
+      ...(lacksChats
+        ? [{ key: 'speaker' as const, why: 'the dataset has no WhatsApp chat with that person' }]
+        : []),
+    ].filter(({ key }) => this.asked[key] !== undefined)
   }
 
   get files(): ReadonlyMap<string, ReadAs> {

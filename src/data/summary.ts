@@ -104,7 +104,7 @@ const exampleText = (tokenizer: Tokenizer, tokens: TokenArray): string =>
 
 /** @param read tokens that have already been read */
 function factsOf(
-  { files, documents, account, suggested, chats }: CorpusStats,
+  { files, documents, account, suggested, chats, idle }: CorpusStats,
   { train, heldOut }: Split,
   unknown: number,
   read: Tokens,
@@ -123,6 +123,7 @@ function factsOf(
     files: [...ways].map(([as, count]) => ({ as, count })).sort((a, b) => b.count - a.count),
     ...{ documents, ...account, unknown, trainTokens: train.length, heldOutTokens: heldOut.length },
     ...(suggested && { suggested }),
+    ...(idle.length > 0 && { idle }),
     ...(chats.facts && { chats: chats.facts }),
     ...(learned < 1 && { learned }),
   }

@@ -95,7 +95,7 @@ describe('skein data', () => {
           (await answer(['data', join(folder, name), ...options])).stdout
         assert.match(
           await told('blank.txt', '--column', 'story'),
-          /warning: The column `story` was requested, but the dataset has no columns/,
+          /warning: --column story has no effect, because the dataset has no columns/,
         )
         assert.match(await told('blank.txt'), /warning: .*almost entirely spaces and blank lines/)
         assert.match(await told('same.txt'), /warning: .*almost entirely repetition:/)

@@ -5,10 +5,12 @@ import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
+import { loadGenesis } from '../../peer/join/founding.js'
 import { joinRequestOf } from '../../peer/join/join-request.js'
 import { restoreStage } from '../../peer/join/stage-folders.js'
 import { checkDeadline } from '../../peer/options/deadline.js'
-import { peerPaths } from '../../peer/store/run-paths.js'
+import { checkEffects } from '../../peer/options/idle-options.js'
+import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import { relayOn } from '../../protocol/ports/paths.js'
 import { hasLayout, layoutArguments } from '../../protocol/swarmfile/data-layout.js'
 import { parsePeerSettings } from '../../protocol/swarmfile/peer-settings.js'
@@ -119,6 +121,8 @@ async function join(
   if (options.role === 'relay')
     return relayFor(context, options, own.listen, [...options.relay, ...place.addresses.flatMap(relayOn)])
   const joining = joiningPeer({ ...options, role: options.role }, place)
+  const stored = options.resume && options.out ? await loadGenesis(runPaths(options.out).genesis) : null
+  checkEffects(command.optsWithGlobals(), joining.listen, stored?.run)
   const request = {
     name: (target === undefined ? null : readTarget(target).name) ?? 'joined',
     out: options.out ?? null,

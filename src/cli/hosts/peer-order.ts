@@ -87,7 +87,7 @@ export function orderFor(
   const given = {
     ...{ cluster, maxUpload, maxDownload, allowSleep, stopAfter, until, psk: options.psk },
     relay: [...swarm.relays, ...options.relay],
-    ...(!isHolder && { microBatch, maxMemory, int8, engine, device, command, corpus, ...layout }),
+    ...(!isHolder && { threads, microBatch, maxMemory, int8, engine, device, command, corpus, ...layout }),
     ...(isExternal(run) && model !== undefined && !isHubReference(model) && { model }),
   }
   const { run: id, invitation } = readTicket(ticket)

@@ -5,8 +5,10 @@ import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
 import { corpusCheck } from '../../data/corpus-check.js'
+import { loadGenesis } from '../../peer/join/founding.js'
 import { restoreStage } from '../../peer/join/stage-folders.js'
 import { checkDeadline } from '../../peer/options/deadline.js'
+import { checkEffects } from '../../peer/options/idle-options.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import { lastingPath, openSwarmFile, readSwarmFile, swarmIn } from '../../peer/swarm-source.js'
 import { foundingDefaults } from '../../peer/upgrade/founding-defaults.js'
@@ -15,6 +17,7 @@ import type { SwarmDocument } from '../../protocol/swarmfile/document.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { group } from '../../protocol/swarmfile/unvalidated.js'
 import { cleanLines } from '../../views/format/format.js'
+import { afterMark, argumentsFor, commandLine } from '../command-line.js'
 import type { HostsOption } from '../hosts/host-list.js'
 import type { Io } from '../io.js'
 import { peerNames } from '../local-peers.js'
@@ -22,13 +25,14 @@ import { assignmentsFrom, type FromOption } from '../options/from-option.js'
 import { checkCommandIsTyped } from '../options/own-command.js'
 import { assignmentsOf, checkCluster, type RunOptions } from '../options/run-options.js'
 import { ageMs } from '../supervisor/previous-events.js'
-import { beginNextStage } from './next-stage.js'
+import { checkFixedInputs, setsFixedInput } from './fixed-inputs.js'
+import { beginNextStage, ofEarlierModel } from './next-stage.js'
 import { beginOfferedRun, offeringFounder } from './offered-run.js'
 import { checkStartedByUp } from './resume-command.js'
 import { findResumedCorpus } from './resumed-corpus.js'
 import { findResumedSwarm } from './resumed-swarm.js'
 import { announcedFolder } from './run-folder-note.js'
-import { isCopy, type SavedSwarmFile, withSavedOptions } from './saved-options.js'
+import { isCopy, type SavedSwarmFile, storedSet, withSavedOptions } from './saved-options.js'
 import { storedStopRule, withStoredRun } from './stored-run.js'
 
 export interface LaunchOptions extends RunOptions, FromOption, HostsOption {
@@ -86,7 +90,7 @@ export async function planLaunch(command: Command, named: string | undefined, io
     request = { ...request, options, folder: founder.folder, isNextStage: true }
   }
   try {
-    return await completed(request, typed, io)
+    return await completed(request, command, io)
   } catch (error) {
     if (request.isNextStage) await restoreStage(request.folder!)
     throw error
@@ -173,6 +177,13 @@ async function resumedRun(
     command: again,
   }
   const options = { ...saved, corpus: typed.corpus ?? (await findResumedCorpus(resuming, noteOn(io))) }
+  const genesis = await loadGenesis(runPaths(folder).genesis)
+  if (genesis !== null) {
+    const set = [...storedSet(given), ...typed.set.filter((one) => !setsFixedInput(one))]
+    const before = 'set' in given.options ? swarmOf({ document, options: { ...saved, set } }).run : null
+    const remedy = (from: string) => newRunRemedy(command, given.file ?? file, options, from)
+    await checkFixedInputs(genesis, before, swarm.run, typed.from, remedy)
+  }
   const kept = { ...options, set: withFoundingDefaults(options, document, folder) }
   const next = name === undefined ? await beginNextStage(folder, document, swarm, kept, io) : null
   return { document, original: given.file, options: next ?? options, folder, isNextStage: next !== null }
@@ -181,9 +192,10 @@ async function resumedRun(
 /** Reads the swarm file, and gives a resumed run the configuration that it was founded with. */
 async function completed(
   { document, original, ...request }: Request,
-  typed: LaunchOptions,
+  command: Command,
   io: Io,
 ): Promise<LaunchPlan> {
+  const typed = command.optsWithGlobals<LaunchOptions>()
   const { from, private: isPrivate, newData, offer, ...options } = request.options
   const file = document.source
   // A resumed run cannot become federated. As an assignment, this is refused like any other change.
@@ -199,12 +211,26 @@ async function completed(
     resumed !== null && typedStop.length > 0 ? await storedStopRule(resumed) : [],
   )
   const changes = [...federated, ...assignmentsOf(typed)]
-  const { swarm, note } = await withStoredRun(read, resumed, options.corpus, changes, noteOn(io))
+  const remedy = () => newRunRemedy(command, original ?? file, request.options, resumed ?? undefined)
+  const { swarm, note } = await withStoredRun(read, resumed, options.corpus, changes, noteOn(io), remedy)
   if (note !== null && !isCopy(file)) noteOn(io)(note)
   checkCluster(options.cluster, swarm)
+  checkEffects(
+    typed,
+    options.listen.length > 0 ? options.listen : swarm.peers.flatMap(({ listen }) => listen),
+    swarm.run,
+  )
   const source = { original, content: document.text, corpus: read.run.data.corpus }
   const beganMs = Date.now() - (resumed === null ? 0 : await ageMs(resumed))
   return { ...request, file, options, folder, swarm, source, typedStop, beganMs }
+}
+
+/** Gives the whole command for a new run that is like a resumed one, and starts from a model. */
+function newRunRemedy(command: Command, file: string, options: LaunchOptions, from?: string): string {
+  const own = { resume: false, out: undefined, newData: undefined, ticket: undefined }
+  const set = options.set.filter((one) => !ofEarlierModel(one))
+  const args = argumentsFor(command, { ...options, ...own, set, from: options.command ? undefined : from })
+  return `leave it out, or start a new run with it: ${commandLine([command.name(), file, ...args, ...afterMark(options)])}`
 }
 
 /** Chooses the run folder. Local peers share it, so only a founder requires `--out` to be empty. */

@@ -7,6 +7,7 @@ import { withoutRevision } from '../../data/hub/reference.js'
 import { currentReaderVersion, type ReaderVersion } from '../../data/reader-versions.js'
 import { isOwnCorpus, loadGenesis, ownFile } from '../../peer/join/founding.js'
 import { archiveStage, restoreStage, storedLedger } from '../../peer/join/stage-folders.js'
+import { noEffect } from '../../peer/options/idle-options.js'
 import { readStatus } from '../../peer/status/last-status.js'
 import { lockHolder } from '../../peer/store/folder-lock.js'
 import { peerPaths, runPaths, textsBeside } from '../../peer/store/run-paths.js'
@@ -73,7 +74,7 @@ async function hasNewData(
 }
 
 /** These named the first stage's model, which may be gone. */
-const ofEarlierModel = sets('run.warmStart', 'run.data.tokenizer')
+export const ofEarlierModel = sets('run.warmStart', 'run.data.tokenizer')
 
 /**
  * If there is new data, archives the current stage. The caller has to restore it unless the next one begins.
@@ -104,6 +105,8 @@ export async function beginNextStage<Options extends RunOptions & { readonly new
     if (options.newData) io.stderr.write('the dataset has not changed, so the run is resumed as it is\n')
     return null
   }
+  if (options.ticket !== undefined)
+    throw noEffect('--ticket', 'the dataset has changed, so this machine founds the next stage')
   const previous = await archiveStage(folder, genesis)
   try {
     const set = options.set.filter((one) => !ofEarlierModel(one))
@@ -112,7 +115,7 @@ export async function beginNextStage<Options extends RunOptions & { readonly new
       `the dataset has changed, so the run continues from its result as stage ${stageOf(genesis) + 1}; the previous stage moves to ${clean(previous)}\n` +
         'members come back with: skein join --resume --out THEIR-FOLDER\n',
     )
-    return { ...options, set: [...set, ...model], resume: false, ticket: undefined }
+    return { ...options, set: [...set, ...model], resume: false }
   } catch (error) {
     await restoreStage(folder)
     throw error

@@ -16,6 +16,7 @@ import { namedLimits } from '../../protocol/swarmfile/stop-schema.js'
  * @param folder null for a new run
  * @param typed assignments from this command line, without those stored in the folder
  * @param tell receives a note if a file in the folder replaces the user's
+ * @param remedy says how to get a change that the run cannot take
  */
 export async function withStoredRun(
   read: SwarmFile,
@@ -23,6 +24,7 @@ export async function withStoredRun(
   corpus: string | null | undefined,
   typed: readonly string[],
   tell: (text: string) => void = () => {},
+  remedy?: () => string,
 ): Promise<Resumed> {
   const withRun = (run: RunConfig) => ({
     ...read,
@@ -34,6 +36,7 @@ export async function withStoredRun(
     genesis,
     withRun(withStoredFiles(read.run, genesis, runPaths(folder), tell)),
     typed,
+    remedy,
   )
 }
 

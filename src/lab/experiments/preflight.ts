@@ -1,6 +1,7 @@
 // Checks the model, data and initial parameters of every run of a sweep before the first one starts.
 import { UserError } from '../../base/user-error.js'
 import { type CorpusListener, silentListener } from '../../data/corpus-source.js'
+import { checkDatasetIsChosen } from '../../peer/checkpoints/earlier-dataset.js'
 import { warmStartDigest } from '../../peer/checkpoints/warm-start.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
 import { examplesOf, type Sweep, settingLabel } from '../../protocol/swarmfile/sweep.js'
@@ -35,6 +36,7 @@ export async function checkRuns(
       seen.add(needs)
       try {
         const [{ dataset }] = await loadTexts(swarm, undefined, listener)
+        await checkDatasetIsChosen(swarm, dataset.manifest)
         await warmStartDigest(run, dataset, listener)
       } catch (error) {
         if (!(error instanceof UserError)) throw error

@@ -55,10 +55,21 @@ export async function baseModelIn(folder: string): Promise<BaseModel> {
 /** The limit on front matter, in characters. Even model cards with benchmark results have only tens of thousands. */
 const LONGEST_FRONT_MATTER = 500_000
 
+const cardIn = (folder: string): Promise<string> =>
+  readFile(join(folder, 'README.md'), 'utf8').catch(() => '')
+
+/** The tokens of the dataset that the card of an export describes, infinite for a stream; undefined for other cards. */
+export async function datasetSizeInCard(folder: string): Promise<number | undefined> {
+  const [, trained, heldOut] =
+    /^\| trained on \| (.*) \|\r?\n\| held out \| (.*) \|/m.exec(await cardIn(folder)) ?? []
+  const tokensIn = (size: string) => Number(/([\d,]+) tokens$/.exec(size)?.[1].replaceAll(',', ''))
+  return trained === undefined ? undefined : (tokensIn(trained) || Infinity) + (tokensIn(heldOut) || 0)
+}
+
 /** Parses the front matter of a folder's model card. The result is empty if it is missing or unreadable. */
 async function frontMatterOf(folder: string): Promise<Record<string, unknown>> {
   try {
-    const text = (await readFile(join(folder, 'README.md'), 'utf8')).slice(0, LONGEST_FRONT_MATTER)
+    const text = (await cardIn(folder)).slice(0, LONGEST_FRONT_MATTER)
     const [, yaml = ''] = /^\s*---\r?\n(.*?)\n---/s.exec(text) ?? []
     return z.looseObject({}).parse(parse(yaml, { logLevel: 'error', uniqueKeys: false }))
   } catch {

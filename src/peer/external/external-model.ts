@@ -140,7 +140,7 @@ async function withProgram<Result>(
   const folder = peerPaths(options.folder, options.name).trainer
   const launch: Launch =
     base === null
-      ? loopLaunch(command, devices, folder)
+      ? loopLaunch(command, devices, folder, options.programThreads)
       : trainerLaunch({ ...base, seed }, devices, threads, folder)
   const doing = `waiting for ${launch.name} to load its model, see ${logOf(launch)}`
   const program = await withNotices(reporter, doing, TrainerProgram.start(launch, stop))

@@ -23,11 +23,13 @@ import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { continuationOf } from '../checkpoints/continuation.js'
 import { findCustomModel } from '../checkpoints/custom-model.js'
+import { checkDatasetIsChosen } from '../checkpoints/earlier-dataset.js'
 import { warmStartOf } from '../checkpoints/warm-start.js'
 import { corpusReports } from '../dataset/corpus-reports.js'
 import { type Dataset, unknownData } from '../dataset/dataset.js'
 import { CorpusCopy } from '../dataset/fetched-corpus.js'
 import { type FittedText, loadCommonText } from '../dataset/fitted-run.js'
+import { checkHasLayout, refusingIdleLayout } from '../dataset/idle-layout.js'
 import { withRunTemplate } from '../dataset/run-template.js'
 import { loadOwnText, withoutIdentity } from '../dataset/site-dataset.js'
 import { storeStreamFiles } from '../dataset/stream/known-stream.js'
@@ -38,6 +40,7 @@ import { checkRole } from '../holder.js'
 import type { Inbox } from '../inbox.js'
 import { checkCanFit } from '../least-memory.js'
 import { checkNotOver, initialStopRule } from '../options/deadline.js'
+import { checkEffects } from '../options/idle-options.js'
 import type { PeerOptions } from '../options/peer-options.js'
 import { cachedBase } from '../pretrained/base-file.js'
 import { decoderOf } from '../pretrained/pretrained.js'
@@ -105,8 +108,9 @@ export async function foundNewRun(
   if (swarm === null) throw new Error('Founding a run requires a swarm file.')
   checkRole(options, swarm.run, true)
   checkTrainerOptions(options, swarm.run)
+  checkHasLayout(swarm.run)
   checkNotOver(initialStopRule(options) ?? swarm.run.stop, Date.now())
-  const listener = corpusReports(reporter, stop)
+  const listener = refusingIdleLayout(corpusReports(reporter, stop))
   const cluster = clusterFor(options, swarm, { before: null, member: null })
   const texts = textsBeside(options.folder)
   const launch = {
@@ -115,12 +119,13 @@ export async function foundNewRun(
   }
   const load = (written: RunConfig) =>
     isPrivate(written)
-      ? loadOwnText(written, corpusReports(reporter.privately, stop), texts)
+      ? loadOwnText(written, refusingIdleLayout(corpusReports(reporter.privately, stop)), texts)
       : loadCommonText(written, listener, texts, written.data.corpus, launch)
   const text = isLoop(swarm.run)
     ? { dataset: unknownData, run: withValues(swarm.run, { 'inner.split': null, 'inner.overlap': null }) }
     : await withRunTemplate(swarm.run, load, listener)
   const { dataset } = text
+  if (options.corpus === null) await checkDatasetIsChosen(swarm, dataset.manifest)
   const { run, ...continued } = await continuationOf(text, listener, launch)
   for (const notice of [exportNotice(run, dataset), repetitionNotice(run, dataset)])
     if (notice !== null) reporter.warn(notice)
@@ -222,6 +227,7 @@ export async function joinRun(given: PeerOptions, inbox: Inbox, entering: JoinCo
   // With tickets, members don't compare configurations, because that would reveal another run's.
   if (membership !== null && options.swarm !== null)
     checkSameFile(genesis, options.swarm.run, options.swarm.name)
+  checkEffects({ model: options.model ?? undefined }, options.listen, genesis.run)
   const cluster = await clusterOfJoiner(options, genesis, member, entering)
   const model = await modelOf(genesis, options)
   const text = await textOf(genesis, model, cluster, options, entering)

@@ -26,6 +26,7 @@ import {
 } from '../dataset/fetched-corpus.js'
 import { shardsFromMembers } from '../dataset/fetched-shards.js'
 import type { FittedText } from '../dataset/fitted-run.js'
+import { refusingIdleLayout } from '../dataset/idle-layout.js'
 import { loadOwnText, unfitted } from '../dataset/site-dataset.js'
 import { isStreamed } from '../dataset/stream/dataset-stream.js'
 import {
@@ -71,7 +72,7 @@ export async function localText(
   const listener = corpusReports(entering.reporter.privately, entering.stop)
   return loadOwnText(
     unfitted({ ...run, data: own }, genesis),
-    listener,
+    options.resume ? listener : refusingIdleLayout(listener),
     textsBeside(folder),
     readerVersionOf(manifest),
   )

@@ -20,9 +20,15 @@ export interface Resumed {
 
 /**
  * @param typed the assignments given now, in the form that `--set` takes
+ * @param remedy says how to get such a change
  * @throws UserError if one of them would change the run
  */
-export function withOriginalConfig(founded: Genesis, swarm: SwarmFile, typed: readonly string[]): Resumed {
+export function withOriginalConfig(
+  founded: Genesis,
+  swarm: SwarmFile,
+  typed: readonly string[],
+  remedy = () => 'leave it out',
+): Resumed {
   const genesis = { ...founded, run: withValues(founded.run, founded.written) }
   const asked = portableRun(swarm.run)
   const keys = typed.map((assignment) => assignment.slice(0, assignment.indexOf('=')).trim())
@@ -32,7 +38,7 @@ export function withOriginalConfig(founded: Genesis, swarm: SwarmFile, typed: re
     throw new UserError(
       'usage',
       `--set ${key}=${is}: the run in this folder was founded with ${was}, which cannot be changed`,
-      "leave it out, or start a new run from this one's model: use the same command without --resume and --out, and add --from FOLDER",
+      remedy(),
     )
   }
   const { stop: _, ...kept } = genesis.run
@@ -48,7 +54,7 @@ export function withOriginalConfig(founded: Genesis, swarm: SwarmFile, typed: re
 }
 
 /** Whether a key belongs to the run's fixed configuration; the stop rule may change at any time. */
-const isOfRun = (key: string): boolean => key.startsWith('run.') && !/^run\.stop(\.|$)/.test(key)
+const isOfRun = (key: string): boolean => /^run(\.|$)/.test(key) && !/^run\.stop(\.|$)/.test(key)
 
 function valueAt(run: unknown, key: string): string {
   const value = key

@@ -34,6 +34,8 @@ export interface PeerOptions extends Omit<TableOptions, Resolved> {
   readonly psk: Uint8Array | null
   /** The addresses to announce to other peers; null for those it listens on. */
   readonly announce: readonly string[] | null
+  /** The threads that were asked for a user's program, which otherwise chooses its own. */
+  readonly programThreads?: number
   /** The GPU that was asked for; null if none or several were. */
   readonly device: number | null
   /** The GPUs that were asked for, if there are several. */

@@ -25,7 +25,7 @@ export function resolveOptions(given: GivenOptions & Pick<PeerOptions, 'command'
   return {
     ...plain,
     ...devicesOf(options),
-    ...(given.command !== undefined && { command: given.command }),
+    ...(given.command !== undefined && { command: given.command, programThreads: given.threads }),
     psk: readPsk(given.psk),
     listen: listenAddresses(options, own.listen),
     announce: announceAddresses(options),

@@ -40,6 +40,12 @@ export interface UnusedPart extends Dropped {
   readonly what: string
 }
 
+/** A key of `run.data` that was set, but applies to none of the files. */
+export interface IdleKey {
+  readonly key: 'column' | 'promptColumn' | 'answerColumn' | 'speaker'
+  readonly why: string
+}
+
 export interface ColumnPair {
   readonly promptColumn: string
   readonly answerColumn: string
@@ -112,6 +118,7 @@ export interface CorpusSummary {
   readonly unused?: readonly UnusedPart[]
   /** Set if a table is read as plain text, but looks like inputs and labels. */
   readonly suggested?: ColumnPair
+  readonly idle?: readonly IdleKey[]
   /** The beginning of the text as the model sees it. */
   readonly example: string
   /** Possible problems, each with a remedy. */

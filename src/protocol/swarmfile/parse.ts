@@ -46,8 +46,14 @@ export function checked(written: unknown): {
   const problems = [...own, ...crossChecks(value)]
   if (!parsed.success || problems.length > 0) return { swarm: parsed.data ?? null, problems }
   const run = withRecipe(parsed.data.run, value.run)
-  const isOpen = (run.recipe ?? run.hierarchy ?? group(group(value.run).outer).bufferSize) === undefined
-  return { swarm: { ...parsed.data, run, ...(isOpen && { fitsBufferSize: true }) }, problems }
+  const { outer, data } = group(value.run)
+  const swarm: SwarmFile = {
+    ...parsed.data,
+    run,
+    ...((run.recipe ?? run.hierarchy ?? group(outer).bufferSize) === undefined && { fitsBufferSize: true }),
+    ...(group(data).corpus === 'builtin' && { asksForBuiltin: true }),
+  }
+  return { swarm, problems }
 }
 
 const sweepError = (source: string): UserError =>

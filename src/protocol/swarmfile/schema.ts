@@ -284,4 +284,6 @@ export type SweepConfig = z.infer<typeof sweepSchema>
 export type SwarmFile = Omit<z.infer<typeof swarmFileSchema>, 'sweep'> & {
   /** Set if neither the file nor the recipe chooses `run.outer.bufferSize`. */
   readonly fitsBufferSize?: true
+  /** Set if the built-in data was chosen, and is not merely the default. */
+  readonly asksForBuiltin?: true
 }

@@ -24,11 +24,21 @@ const showingOnly = (devices: Devices): Record<string, string> =>
         CUDA_VISIBLE_DEVICES: devices.map((device) => gpuName(device)).join(),
       }
 
-export const loopLaunch = (command: readonly string[], devices: Devices, folder: string): Launch => ({
+const onThreads = (threads: number) => ({
+  OMP_NUM_THREADS: String(threads),
+  MKL_NUM_THREADS: String(threads),
+})
+
+export const loopLaunch = (
+  command: readonly string[],
+  devices: Devices,
+  folder: string,
+  threads?: number,
+): Launch => ({
   command,
   // The command may hold secrets, and the reason why a round failed goes to the leader.
   name: 'your program',
-  env: showingOnly(devices),
+  env: { ...showingOnly(devices), ...(threads !== undefined && onThreads(threads)) },
   folder,
 })
 
@@ -82,7 +92,7 @@ export function trainerLaunch(
       // Otherwise glibc returns large buffers to the system at every step, which takes up to a third of its time.
       MALLOC_MMAP_MAX_: env.MALLOC_MMAP_MAX_ ?? '0',
       MALLOC_TRIM_THRESHOLD_: env.MALLOC_TRIM_THRESHOLD_ ?? String(2 ** 34),
-      ...(ranks === 1 && { OMP_NUM_THREADS: String(threads), MKL_NUM_THREADS: String(threads) }),
+      ...(ranks === 1 && onThreads(threads)),
     },
     folder,
   }

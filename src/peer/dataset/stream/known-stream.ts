@@ -5,6 +5,8 @@ import { mkdir, readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { hash } from '../../../base/ids.js'
+import { quoted } from '../../../base/node/shell.js'
+import { sum } from '../../../base/statistics.js'
 import { bytesOfToken, type TokenArray } from '../../../base/tokens.js'
 import { UserError } from '../../../base/user-error.js'
 import { hubDataset, silentListener } from '../../../data/corpus-source.js'
@@ -16,7 +18,7 @@ import { isCopyOf } from '../../../data/stream/source-files.js'
 import { MemberBlocks } from '../../../protocol/inner/member-blocks.js'
 import type { BulkName } from '../../../protocol/ports/mesh.js'
 import type { DataConfig } from '../../../protocol/swarmfile/data-schema.js'
-import { sourcesOf } from '../../../protocol/swarmfile/mixture.js'
+import { corpusOf, sourcesOf } from '../../../protocol/swarmfile/mixture.js'
 import { bytesUnder } from '../../../protocol/vectors/vector.js'
 import { writeFileAtomically } from '../../store/atomic.js'
 import type { RunPaths } from '../../store/run-paths.js'
@@ -84,6 +86,20 @@ export const hasStoredSources = ({ fileList }: StreamPaths, corpus: string): Pro
     () => false,
   )
 
+/** @throws UserError if a mixture gives the sources of a list other shares than they have */
+function checkShares({ sources }: FileList, corpus: string): void {
+  const given = sourcesOf(corpus)
+  const total = sum(given.map(({ weight }) => weight))
+  // The tolerance covers the digits that the remedy leaves out.
+  if (given.every(({ weight }, i) => Math.abs(weight / total / sources[i].share - 1) < 1e-4)) return
+  const own = corpusOf(given.map((one, i) => ({ ...one, weight: Number(sources[i].share.toPrecision(6)) })))
+  throw new UserError(
+    'usage',
+    `the weights in ${corpus} have no effect, because a run keeps the mixture that it was founded with`,
+    `go on with --corpus ${quoted(own)}; for the other mixture, start a new run with --from RUN-FOLDER`,
+  )
+}
+
 /** Where a peer gets a streamed dataset from: a corpus that is on this machine, the hub if it can, or members. */
 export type StreamAccess = { readonly corpus: string } | 'hub' | 'members'
 
@@ -98,6 +114,7 @@ export async function knownStream(
   const list = parseFileList(fileList)
   const corpus = typeof access === 'object' ? access.corpus : null
   if (corpus !== null && !(await hasSources(list, corpus))) throw otherDataset(corpus, list)
+  if (corpus !== null) checkShares(list, corpus)
   const isOnHub = list.sources.every(({ address }) => address !== undefined)
   const isReadable =
     access !== 'members' && (corpus !== null || isOnHub) && (await reachesHub(list, data, wanted))
