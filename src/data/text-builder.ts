@@ -1,8 +1,9 @@
 // Collects the documents of a corpus in memory, or in a file once they grow too large.
 import { randomUUID } from 'node:crypto'
 import { closeSync, mkdirSync, openSync, readSync, rmSync, writeSync } from 'node:fs'
-import { homedir } from 'node:os'
 import { join } from 'node:path'
+import { privateFolder } from '../base/node/owner-only.js'
+import { skeinCache } from '../base/node/user-cache.js'
 import { dataError } from './data-error.js'
 
 /** Text with random access. */
@@ -91,8 +92,7 @@ const windowBytes = 2 ** 20
 const noWindow = { begin: 0, bytes: new Uint8Array(0) }
 
 /** The folder for data derived from texts that belongs to no run. */
-export const textCacheFolder = ({ XDG_CACHE_HOME }: NodeJS.ProcessEnv): string =>
-  join(XDG_CACHE_HOME || join(homedir(), '.cache'), 'skein', 'texts')
+export const textCacheFolder = (env: NodeJS.ProcessEnv): string => skeinCache(env, 'texts')
 
 /** A text in an unlinked file, whose disk space is freed once the text is no longer used. */
 class TextInFile implements Text {
@@ -103,18 +103,21 @@ class TextInFile implements Text {
   /** The last section read, which usually contains the next one. */
   #window = noWindow
 
-  private constructor(private readonly file: number) {
+  private constructor(
+    private readonly path: string,
+    private readonly file: number,
+  ) {
     left.register(this, file)
   }
 
   static make(folder = textCacheFolder(process.env)): TextInFile {
     const path = join(folder, `${randomUUID()}.text`)
     try {
-      mkdirSync(folder, { recursive: true })
+      mkdirSync(folder, { recursive: true, mode: privateFolder })
       const file = openSync(path, 'w+')
       // Windows cannot remove an open file; there it remains until someone clears the folder.
       if (process.platform !== 'win32') rmSync(path)
-      return new TextInFile(file)
+      return new TextInFile(path, file)
     } catch (cause) {
       throw dataError(
         `a long text cannot be stored in ${folder} while it is being read: ${(cause as Error).message}`,
@@ -162,7 +165,12 @@ class TextInFile implements Text {
   }
 
   #write(bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length; ) at += writeSync(this.file, bytes, at)
+    try {
+      for (let at = 0; at < bytes.length; ) at += writeSync(this.file, bytes, at)
+    } catch (error) {
+      // The system does not name the file of a failed write.
+      throw Object.assign(error as Error, { path: this.path })
+    }
   }
 }
 

@@ -11,6 +11,7 @@ import {
   type Tokens,
   tokensIn,
 } from '../tokens.js'
+import { privateFile } from './owner-only.js'
 
 /** Opens tokens for reading; an array is used as it is. */
 export const openTokens = (tokens: TokenArray | TokenFile): Tokens =>
@@ -67,7 +68,7 @@ export class TokenWriter {
   ) {}
 
   static async open(path: string): Promise<TokenWriter> {
-    return new TokenWriter(path, await open(path, 'w'))
+    return new TokenWriter(path, await open(path, 'w', privateFile))
   }
 
   /** @param pieces all of one width @returns where the tokens are in the file */
@@ -79,7 +80,7 @@ export class TokenWriter {
       this.#length += piece.length
       const bytes = Buffer.from(piece.buffer, piece.byteOffset, piece.byteLength)
       if (this.#buffered + bytes.length > writtenAtOnce) await this.#flush()
-      if (bytes.length > writtenAtOnce) await this.file.writeFile(bytes)
+      if (bytes.length > writtenAtOnce) await this.file.writeFile(bytes).catch(this.#fail)
       else this.#buffered += bytes.copy(this.#room, this.#buffered)
     }
     await this.#flush()
@@ -89,14 +90,17 @@ export class TokenWriter {
   /** Makes everything durable first. */
   async close(): Promise<void> {
     try {
-      await this.file.sync()
+      await this.file.sync().catch(this.#fail)
     } finally {
       await this.file.close()
     }
   }
 
   async #flush(): Promise<void> {
-    await this.file.writeFile(this.#room.subarray(0, this.#buffered))
+    await this.file.writeFile(this.#room.subarray(0, this.#buffered)).catch(this.#fail)
     this.#buffered = 0
   }
+
+  /** The system does not name the file of a failed write. */
+  readonly #fail = (error: Error) => Promise.reject(Object.assign(error, { path: this.path }))
 }

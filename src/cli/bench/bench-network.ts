@@ -9,7 +9,7 @@ import {
   networkResultSchema,
 } from '../../lab/bench/network/network-row.js'
 import { type BenchResult, thisMachine } from '../../lab/bench/result.js'
-import { writeFileAtomically } from '../../peer/store/atomic.js'
+import { usualMode, writeFileAtomically } from '../../peer/store/atomic.js'
 import type { Column } from '../../views/terminal/table.js'
 import type { CommandContext } from '../context.js'
 import { wholeNumber } from '../options/run-options.js'
@@ -72,7 +72,7 @@ export function addBenchNetwork(bench: Command, { io, script }: CommandContext):
       const result = await benchNetwork({ parts, ...amounts, script, say })
       if (into !== undefined) {
         const document = earlier === null ? result : mergeNetworkResults(earlier, result)
-        await writeFileAtomically(into, [Buffer.from(`${JSON.stringify(document, null, 2)}\n`)])
+        await writeFileAtomically(into, [Buffer.from(`${JSON.stringify(document, null, 2)}\n`)], usualMode)
       }
       await printResult(result, (_, width) => resultTable(result, columns, width), io, { json })
     })

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs'
 import { Argument, type Command } from 'commander'
 import { packageRoot } from '../../base/node/package-root.js'
 import { UserError } from '../../base/user-error.js'
-import { writeFileAtomically } from '../../peer/store/atomic.js'
+import { usualMode, writeFileAtomically } from '../../peer/store/atomic.js'
 import { commandLine, exampleModel } from '../command-line.js'
 import type { CommandContext } from '../context.js'
 
@@ -35,7 +35,7 @@ export function addExample(program: Command, { io }: CommandContext): void {
           `${taken.path} already exists and is not this example, so nothing was written`,
           'rename it, or run this command in an empty folder',
         )
-      for (const { path, content } of files) await writeFileAtomically(path, [content])
+      for (const { path, content } of files) await writeFileAtomically(path, [content], usualMode)
       const [chats, questions] = files.map(({ content }) => content.toString().trimEnd().split('\n').length)
       io.stdout.write(`chats.jsonl  ${chats} conversations with ${topics[name]}
 test.jsonl   ${questions} other questions about the same facts

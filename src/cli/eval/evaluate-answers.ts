@@ -12,7 +12,7 @@ import { expectedText } from '../../lab/scoring/metrics.js'
 import { type Results, Scoreboard } from '../../lab/scoring/scoreboard.js'
 import { AnswerSurvey } from '../../lab/scoring/survey.js'
 import type { ReadOptions, TrainedModel } from '../../peer/checkpoints/trained-model.js'
-import { writeFileAtomically } from '../../peer/store/atomic.js'
+import { usualMode, writeFileAtomically } from '../../peer/store/atomic.js'
 import { type DataLayout, layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import { clean, safeJson, several } from '../../views/format/format.js'
 import { leftOutLines } from '../../views/terminal/corpus-text.js'
@@ -164,6 +164,7 @@ async function predict(job: Job, path: string): Promise<string[]> {
   await writeFileAtomically(
     path,
     encodeRows(path, predictions(), [...columns, column], testSet.separator, warningOn(io)),
+    usualMode,
   )
   const [{ truncated, contestant }] = sides
   await sides[0].discard()
@@ -197,7 +198,7 @@ async function score(job: Job): Promise<string[]> {
   const sides = await generate(job, scoring.length)
   const rows = scoredRows(testSet, sides, scoring)
   if (path === undefined) for await (const _ of rows);
-  else await writeFileAtomically(path, encodeRows(path, rows, undefined, testSet.separator))
+  else await writeFileAtomically(path, encodeRows(path, rows, undefined, testSet.separator), usualMode)
   for (const side of sides) await side.discard()
   if (scoring.board.count === 0)
     throw dataError(

@@ -5,7 +5,7 @@ import { appendFileSync, existsSync } from 'node:fs'
 import { mkdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { sha256 } from '../../base/node/sha256.js'
-import { userCache } from '../../base/node/user-cache.js'
+import { skeinCache } from '../../base/node/user-cache.js'
 import { endTokensOf } from '../../data/chat/end-tokens.js'
 import { asJson } from '../../data/chat/values.js'
 import type { TestSet } from '../../data/test-set.js'
@@ -46,7 +46,7 @@ export class GeneratedAnswers {
   async prepare(job: string): Promise<void> {
     const { theta, path, model } = this.contestant.trained
     const identity = JSON.stringify([job, path, model, digestVector(theta, sha256), this.length])
-    const folder = join(userCache(this.io.env), 'skein', 'answers')
+    const folder = skeinCache(this.io.env, 'answers')
     await mkdir(folder, { recursive: true, mode: 0o700 })
     const leaveOut = (why: string, first: number) => {
       const { row, count } = this.problems.get(why) ?? { row: first, count: 0 }

@@ -54,7 +54,7 @@ async function serve(mark: string): Promise<void> {
   process.on('exit', () => fs.existsSync(partial) && fs.rmSync(partial, { recursive: true }))
   const functions: Bootstrap = {
     facts() {
-      fs.mkdirSync(cache, { recursive: true })
+      fs.mkdirSync(cache, { recursive: true, mode: 0o700 })
       // Another host may have created the file, but not written it yet. Then both append, and the first id counts.
       const file = paths.join(cache, 'id')
       if (!fs.statSync(file, { throwIfNoEntry: false })?.size) fs.appendFileSync(file, id)

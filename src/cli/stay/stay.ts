@@ -19,6 +19,7 @@ import { lastEnd, readStatus } from '../../peer/status/last-status.js'
 import { internetFor, internetNotice } from '../../peer/status/reachability.js'
 import { onRequest } from '../../peer/status/stop-requests.js'
 import { lockFolder, lockPeer } from '../../peer/store/folder-lock.js'
+import { keepPrivate } from '../../peer/store/run-folder.js'
 import { groupPaths, type PeerPaths, peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import type { Role } from '../../protocol/core/ledger/entries.js'
 import { compareStages, type Genesis, runIdOf, stageOf } from '../../protocol/swarmfile/genesis.js'
@@ -62,6 +63,7 @@ export async function stay(context: CommandContext, request: Stay): Promise<Exit
     message: `this machine already stays for these runs, as process ${pid}${where}`,
     remedy: `to change its options, end it first with ${commandLine(['stop', folder])}`,
   }))
+  keepPrivate(folder)
   const owner = new AbortController()
   const end = requestedEnd(options, Date.now())
   const alarm = alarmAt(end === null ? Number.POSITIVE_INFINITY : Date.parse(end))

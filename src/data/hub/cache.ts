@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { link, mkdir, realpath, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { privateFolder } from '../../base/node/owner-only.js'
 import { retryIfLocked } from '../../base/node/retry-if-locked.js'
 import { UserError } from '../../base/user-error.js'
 
@@ -13,7 +14,7 @@ export async function writeToCache(
 ): Promise<void> {
   const partial = `${path}.${randomUUID()}`
   try {
-    await mkdir(dirname(path), { recursive: true })
+    await mkdir(dirname(path), { recursive: true, mode: privateFolder })
     await writeFile(partial, content)
     await retryIfLocked(() => rename(partial, path))
   } catch (cause) {
@@ -32,7 +33,7 @@ export async function writeToCache(
 /** Stores a file that is on this machine already: as a hard link, which takes no space, or else as a copy. */
 export async function copyToCache(path: string, original: string): Promise<void> {
   try {
-    await mkdir(dirname(path), { recursive: true })
+    await mkdir(dirname(path), { recursive: true, mode: privateFolder })
     await link(await realpath(original), path)
   } catch {
     await writeToCache(path, createReadStream(original))

@@ -1,11 +1,11 @@
 // The address of the Hugging Face hub, access to it, and the meaning of its errors.
-import { join } from 'node:path'
 import { HubApiError } from '@huggingface/hub'
 import type { EnvHttpProxyAgent } from 'undici'
 import { proxySettings } from '../../base/node/proxy-settings.js'
+import { skeinCache } from '../../base/node/user-cache.js'
 import { UserError } from '../../base/user-error.js'
 import { dataError } from '../data-error.js'
-import { huggingFaceCache, isEnabled, loginToken, userCache } from './huggingface-home.js'
+import { huggingFaceCache, isEnabled, loginToken } from './huggingface-home.js'
 import { type Waiting, withRetries } from './rate-limit.js'
 import type { Repository } from './reference.js'
 
@@ -56,7 +56,7 @@ export async function hubEndpoint(env: NodeJS.ProcessEnv, waiting: Waiting): Pro
 export type Caches = Pick<HubEndpoint, 'cache' | 'huggingFaceCache'>
 
 export const cachesOf = (env: NodeJS.ProcessEnv): Caches => ({
-  cache: join(userCache(env), 'skein', 'datasets'),
+  cache: skeinCache(env, 'datasets'),
   huggingFaceCache: huggingFaceCache(env),
 })
 

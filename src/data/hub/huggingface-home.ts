@@ -9,8 +9,6 @@ import type { Repository } from './reference.js'
 /** Parses a boolean environment variable as Hugging Face's libraries do. */
 export const isEnabled = (value = ''): boolean => /^(1|on|yes|true)$/i.test(value)
 
-export { userCache }
-
 /** Expands `~` and variables as Hugging Face's libraries do, since paths from an `.env` file never pass a shell. */
 const expanded = (path: string, env: NodeJS.ProcessEnv): string =>
   path

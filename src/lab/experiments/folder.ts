@@ -1,11 +1,13 @@
 // The folder of a lab: every run under its key, so that later sweeps can reuse it, and the table of results.
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
+import { closeToOthers } from '../../base/node/owner-only.js'
 import { UserError } from '../../base/user-error.js'
 import { sweepTemporary, writeFileAtomically } from '../../peer/store/atomic.js'
 import { type FolderLock, lockFolder } from '../../peer/store/folder-lock.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import { errorCode } from '../../peer/store/store-error.js'
+import { ensureFolder } from '../../peer/store/versioned-files.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { readRecords } from '../faults/event-file.js'
 import { isComplete, type Measures, measuresOf } from './measures.js'
@@ -50,7 +52,9 @@ export class LabFolder {
       remedy: 'wait until it has finished, or choose another folder with --out',
     }))
     const folder = new LabFolder(path, lock)
-    await mkdir(folder.#runs, { recursive: true })
+    await ensureFolder(folder.#runs)
+    closeToOthers(folder.#runs)
+    if (resolve(path) !== process.cwd()) closeToOthers(path)
     await sweepTemporary(path)
     await folder.#write(requestFile, `${JSON.stringify(request, null, 2)}\n`)
     return folder

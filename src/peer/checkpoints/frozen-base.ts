@@ -3,10 +3,10 @@ import { existsSync } from 'node:fs'
 import { readdir, readFile, realpath, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { sha256 } from '../../base/node/sha256.js'
+import { skeinCache } from '../../base/node/user-cache.js'
 import { UserError } from '../../base/user-error.js'
 import { copyToCache } from '../../data/hub/cache.js'
 import type { HubListener } from '../../data/hub/hub.js'
-import { userCache } from '../../data/hub/huggingface-home.js'
 import type { BaseBits } from '../../protocol/swarmfile/adapter-schema.js'
 import { type FrozenBase, frozenBaseSchema } from '../../protocol/swarmfile/base-model.js'
 import { cachedBase, findBase, writeBase } from '../pretrained/base-file.js'
@@ -96,7 +96,7 @@ async function memoizeBase(
   bits: BaseBits,
   write: () => Promise<FrozenBase>,
 ): Promise<FrozenBase> {
-  const indexFolder = join(userCache(process.env), 'skein', 'rounded')
+  const indexFolder = skeinCache(process.env, 'rounded')
   const indexFile = join(
     indexFolder,
     `${sha256(Buffer.from(`${bits} ${await fingerprintFolder(folder)}`))}.json`,

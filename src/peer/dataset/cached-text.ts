@@ -4,6 +4,7 @@
 import { readdir, readFile, rename, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import { contentName, nameOfFile } from '../../base/node/content-name.js'
+import { closeToOthers } from '../../base/node/owner-only.js'
 import { TokenWriter } from '../../base/node/token-file.js'
 import { bytesOfToken, hasWideTokens } from '../../base/tokens.js'
 import { type Corpus, readCorpus } from '../../data/corpus.js'
@@ -65,6 +66,7 @@ export async function cachedText(
     (listener.waiting ?? listener.warn)(
       'Another peer on this machine is already reading the dataset; waiting for it to finish.',
     )
+  closeToOthers(folder)
   const release = await waitForLock(`${note}.lock`, undefined, waits)
   try {
     const known = await noted(note, folder, options)
@@ -178,6 +180,7 @@ async function make(
 async function removeOld(folder: string): Promise<void> {
   const since = Date.now() - keptMs
   for (const name of await readdir(folder)) {
+    if (!/^[0-9a-f]{32,}\.(json|tokens)/.test(name)) continue
     const path = join(folder, name)
     const { mtimeMs } = await stat(path).catch(() => ({ mtimeMs: Number.POSITIVE_INFINITY }))
     if (mtimeMs < since) await rm(path, { force: true })

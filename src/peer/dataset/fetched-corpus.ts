@@ -1,6 +1,6 @@
 // Fetches a run's corpus, as tokens, and its tokenizer from members if this machine lacks them. Both are
 // checked against the genesis and stored.
-import { mkdir, readFile } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { nameOfChunks } from '../../base/content.js'
@@ -21,6 +21,7 @@ import { writeFileAtomically } from '../store/atomic.js'
 import { waitForLock } from '../store/folder-lock.js'
 import type { RunPaths } from '../store/run-paths.js'
 import { errorCode, storeError } from '../store/store-error.js'
+import { ensureFolder } from '../store/versioned-files.js'
 import type { Dataset } from './dataset.js'
 
 /** How often to ask members, with a pause each time in which this peer may meet others. */
@@ -128,7 +129,7 @@ export async function localTokenizer(
   const bytes =
     (own === null ? null : await bytesNamed(content, own)) ??
     (await fetchFromMembers(wanted, { kind: 'tokenizer' }, hash(content), { atMost: TOKENIZER_BYTES }))
-  await mkdir(dirname(kept), { recursive: true })
+  await ensureFolder(dirname(kept))
   await writeFileAtomically(kept, [bytes])
   return kept
 }
@@ -187,7 +188,7 @@ export async function askMembers<T>(
   }
   const byHand: Partial<Record<BulkName['kind'], string>> = {
     tokenizer: `copy the run's tokenizer.json to ${paths.tokenizer}`,
-    'file-list': `copy files.json and validation.tokens from the founder's checkpoints to ${dirname(paths.tokenizer)}`,
+    'file-list': `copy the founder's checkpoints/files.json to ${dirname(paths.tokenizer)}, and its validation.tokens to ${dirname(paths.corpus)}`,
     tensors: `copy tensors.json from the founder's checkpoints to ${dirname(paths.tokenizer)}`,
     base: `copy base.bin from the founder's checkpoints to ${dirname(paths.tokenizer)}`,
   }

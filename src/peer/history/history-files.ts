@@ -3,11 +3,12 @@
 
 import { randomBytes } from 'node:crypto'
 import { constants, existsSync, readdirSync } from 'node:fs'
-import { mkdir, open, stat } from 'node:fs/promises'
+import { open, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
 import type { HistoryAnswer, HistoryPiece, HistoryRequest } from '../../protocol/ports/history.js'
 import { MAX_SESSIONS, PIECE_BYTES, sessionSchema } from '../../protocol/wire/history.js'
+import { ensureFolder } from '../store/versioned-files.js'
 
 type Sizes = HistoryRequest['sizes']
 
@@ -54,7 +55,7 @@ export async function savePiece(
   const bytes = inflateRawSync(deflated, { maxOutputLength: PIECE_BYTES })
   if (offset !== (asked[session] ?? 0) || bytes.length === 0)
     throw new Error('a piece does not continue this copy')
-  await mkdir(folder, { recursive: true })
+  await ensureFolder(folder)
   const file = await open(sessionPath(folder, session), constants.O_WRONLY | constants.O_CREAT)
   await file.write(bytes, 0, bytes.length, offset).finally(() => file.close())
 }

@@ -1,10 +1,11 @@
 // Writes a peer's metrics for TensorBoard while it trains.
 
-import { appendFile, mkdir } from 'node:fs/promises'
+import { appendFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { mean } from '../../base/statistics.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { type RecordOf, timeOf } from '../../protocol/records.js'
+import { ensureFolder } from '../store/versioned-files.js'
 import { headerEvent, metricEvents } from './tensorboard-format.js'
 
 /** A point is the mean over the steps of this much time, which keeps a day's file at a few megabytes. */
@@ -76,7 +77,7 @@ export class LiveTensorBoard {
     this.#path ??= join(folder, `events.out.tfevents.${timeOf(record)}.skein`)
     const path = this.#path
     this.#written = this.#written
-      .then(() => mkdir(folder, { recursive: true }))
+      .then(() => ensureFolder(folder))
       .then(() => appendFile(path, Buffer.concat(events)))
       .catch((error: Error) => {
         if (!this.#hasFailed) warn(`Cannot write the metrics for TensorBoard: ${error.message}`)

@@ -7,7 +7,6 @@ import { UserError } from '../../base/user-error.js'
 import type { Limits } from '../../protocol/core/ledger/entries.js'
 import { type Invitation, limitsOf } from '../../protocol/wire/certificates.js'
 import { writeFileAtomically } from '../store/atomic.js'
-import { ownerOnly } from '../store/identity.js'
 import type { PeerPaths } from '../store/run-paths.js'
 import { readIfThere } from './stored-membership.js'
 
@@ -33,7 +32,7 @@ export async function loadSiteKey(
 }
 
 export const saveSiteKey = (paths: PeerPaths, key: Uint8Array): Promise<void> =>
-  writeFileAtomically(paths.siteKey, [key], ownerOnly)
+  writeFileAtomically(paths.siteKey, [key])
 
 /**
  * Stores the key from a ticket for a site, so that the peer can resume without it.

@@ -3,6 +3,7 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import type { PeerId } from '../../base/ids.js'
+import { privateFolder } from '../../base/node/owner-only.js'
 import { applyEntry } from '../../protocol/core/ledger/apply-entry.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import { entriesFrom, termAt } from '../../protocol/core/ledger/log.js'
@@ -10,7 +11,7 @@ import { compareStages, type Genesis, stageOf } from '../../protocol/swarmfile/g
 import { entryCodec } from '../durable-log.js'
 import { lockPeer, waitForLock } from '../store/folder-lock.js'
 import { ReplicaLog } from '../store/replica-log.js'
-import { type PeerPaths, peerPaths, type ReplicaPaths, runPaths } from '../store/run-paths.js'
+import { OF_WHOLE_RUN, type PeerPaths, peerPaths, type ReplicaPaths, runPaths } from '../store/run-paths.js'
 import { loadSnapshot } from '../store/snapshot.js'
 import { storeError } from '../store/store-error.js'
 import { listVersions } from '../store/versioned-files.js'
@@ -38,10 +39,6 @@ export const previousStage = (folder: string): string | null => earlierStages(fo
 /** Whether a stage was archived by `archiveRun`, so that a new run follows it. */
 export const isWholeRun = (stage: string): boolean => peersIn(stage).length > 0
 
-/** What the stages of a run share, and what commands have made of its results. Other files are the user's. */
-const OF_WHOLE_RUN =
-  /^(given\.(json|yaml)|export(-.+)?|\.skein-report|report\.html|plots|table\.md|curves\.csv|tensorboard)$/
-
 const restOfRun = (folder: string): readonly string[] => [
   'peers',
   ...namesIn(folder).filter((name) => OF_WHOLE_RUN.test(name)),
@@ -67,7 +64,7 @@ function move(files: readonly string[], from: string, to: string): void {
   for (const file of files.filter((one) => existsSync(join(from, one)))) {
     const target = join(to, file)
     try {
-      mkdirSync(dirname(target), { recursive: true })
+      mkdirSync(dirname(target), { recursive: true, mode: privateFolder })
       rmSync(target, { recursive: true, force: true })
       renameSync(join(from, file), target)
     } catch (error) {

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ContentHasher } from '../../base/node/content-name.js'
-import { userCache } from '../../data/hub/huggingface-home.js'
+import { skeinCache } from '../../base/node/user-cache.js'
 import type { BaseBits } from '../../protocol/swarmfile/adapter-schema.js'
 import type { FrozenBase } from '../../protocol/swarmfile/base-model.js'
 import type { LazyTensor } from '../../protocol/vectors/layout.js'
@@ -26,7 +26,7 @@ import { readRange } from '../store/safetensors-file.js'
 import { ensureFolder } from '../store/versioned-files.js'
 import { isIntact, markIntact } from './intact-base.js'
 
-export const basesFolder = (): string => join(userCache(process.env), 'skein', 'bases')
+export const basesFolder = (): string => skeinCache(process.env, 'bases')
 
 export const cachedBase = ({ content }: FrozenBase): string => join(basesFolder(), `${content}.bin`)
 

@@ -1,15 +1,14 @@
 // The tokenizers of some text models, such as Gemma 3 270M, end with a token for images that the model has no embedding
 // for. Runs then use a copy of the tokenizer without it, which is kept in the cache.
-import { dirname, join } from 'node:path'
+import { dirname } from 'node:path'
 import { contentName } from '../../base/node/content-name.js'
-import { userCache } from '../../base/node/user-cache.js'
+import { skeinCache } from '../../base/node/user-cache.js'
 import { openTokenizer } from '../../data/open-tokenizer.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
 import { writeFileAtomically } from '../store/atomic.js'
 import { ensureFolder } from '../store/versioned-files.js'
 
-export const cachedTokenizer = (name: string): string =>
-  join(userCache(process.env), 'skein', 'tokenizers', `${name}.json`)
+export const cachedTokenizer = (name: string): string => skeinCache(process.env, 'tokenizers', `${name}.json`)
 
 /** @param vocabulary of the model */
 export async function withoutImageToken(tokenizer: Tokenizer, vocabulary?: number): Promise<Tokenizer> {

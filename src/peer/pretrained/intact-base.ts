@@ -2,10 +2,9 @@
 // page needs the base. So a machine remembers for a while that a large file has passed.
 import type { BigIntStats } from 'node:fs'
 import { readFile, stat, utimes } from 'node:fs/promises'
-import { join } from 'node:path'
 import { isContentAt } from '../../base/node/content-name.js'
+import { skeinCache } from '../../base/node/user-cache.js'
 import { writeToCache } from '../../data/hub/cache.js'
-import { userCache } from '../../data/hub/huggingface-home.js'
 import type { FrozenBase } from '../../protocol/swarmfile/base-model.js'
 
 /** Smaller files are hashed every time. */
@@ -42,7 +41,7 @@ export async function markIntact(path: string, { content, bytes }: FrozenBase): 
   if (file !== null) await remember(content, file, Date.now())
 }
 
-const noteOf = (content: string): string => join(userCache(process.env), 'skein', 'verified', content)
+const noteOf = (content: string): string => skeinCache(process.env, 'verified', content)
 
 const stampOf = (file: BigIntStats): string =>
   [file.dev, file.ino, file.size, file.mtimeNs, file.ctimeNs].join()

@@ -1,12 +1,13 @@
 // Writes small files that other programs may read at any time, and whose latest content a crash may undo.
 import { renameSync, writeFileSync } from 'node:fs'
 import { rename, writeFile } from 'node:fs/promises'
+import { privateFile } from '../../base/node/owner-only.js'
 
 /** Replaces a file atomically, but without waiting for the disk. If this fails, the old content stays. */
 export function replaceFile(path: string, text: string): void {
   const aside = `${path}.new`
   try {
-    writeFileSync(aside, text)
+    writeFileSync(aside, text, { mode: privateFile })
     renameSync(aside, path)
   } catch {
     // A full disk will be reported by writes that have to be durable.
@@ -46,7 +47,7 @@ export class ReplacedFile {
     const aside = `${this.path}.new`
     while (this.#pending !== null) {
       const text = this.#pending
-      await writeFile(aside, text)
+      await writeFile(aside, text, { mode: privateFile })
         .then(() => rename(aside, this.path))
         .catch(() => {})
       if (this.#pending === text) this.#pending = null

@@ -2,6 +2,7 @@
 
 import { type FileHandle, link, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { privateFile } from '../../base/node/owner-only.js'
 import { isRunning, pidScope } from '../../base/node/process-identity.js'
 import { retryIfLocked } from '../../base/node/retry-if-locked.js'
 import { temporaryName, type Writer, writerOf } from '../../base/node/temporary-names.js'
@@ -28,7 +29,7 @@ const beingWritten = new Set<string>()
  *
  * @throws StoreError
  */
-export async function writeFileAtomically(path: string, pieces: Pieces, mode = usualMode): Promise<void> {
+export async function writeFileAtomically(path: string, pieces: Pieces, mode = privateFile): Promise<void> {
   await writeAside(path, pieces, mode, (temporary) => retryIfLocked(() => rename(temporary, path)))
 }
 
@@ -37,9 +38,9 @@ export async function writeFileAtomically(path: string, pieces: Pieces, mode = u
  *
  * @throws StoreError
  */
-export async function createFileOnce(path: string, bytes: Uint8Array, mode = usualMode): Promise<boolean> {
+export async function createFileOnce(path: string, bytes: Uint8Array): Promise<boolean> {
   let created = true
-  await writeAside(path, [bytes], mode, async (temporary) => {
+  await writeAside(path, [bytes], privateFile, async (temporary) => {
     try {
       await link(temporary, path)
     } catch (error) {

@@ -1,6 +1,7 @@
 // events.jsonl: one JSON object per line, appended by several processes. Training continues without it.
 import { type FileHandle, open } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { privateFile } from '../../base/node/owner-only.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { type StoreError, storeError } from './store-error.js'
 import { ensureFolder } from './versioned-files.js'
@@ -29,7 +30,7 @@ export class EventLog {
   static async open(path: string, onFailure: (error: StoreError) => void): Promise<EventLog> {
     await ensureFolder(dirname(path))
     try {
-      return new EventLog(path, await open(path, 'a'), onFailure)
+      return new EventLog(path, await open(path, 'a', privateFile), onFailure)
     } catch (error) {
       throw storeError('open', path, error)
     }

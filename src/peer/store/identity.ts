@@ -1,11 +1,10 @@
 // The peer's private key: created once, kept for good, readable only by its owner.
-import { chmod, readFile } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { closeToOthers } from '../../base/node/owner-only.js'
 import { createFileOnce } from './atomic.js'
 import { errorCode, StoreError, storeError } from './store-error.js'
 import { ensureFolder } from './versioned-files.js'
-
-export const ownerOnly = 0o600
 
 /**
  * Reads the key from a file; if there is none, `generate` makes one. If several processes do so at once, one
@@ -21,7 +20,7 @@ export async function loadOrCreateKey(
   if (existing !== null) return existing
   const key = await generate()
   await ensureFolder(dirname(path))
-  if (await createFileOnce(path, key, ownerOnly)) return key
+  if (await createFileOnce(path, key)) return key
   return loadOrCreateKey(path, generate)
 }
 
@@ -31,7 +30,7 @@ async function loadKey(path: string): Promise<Uint8Array | null> {
   try {
     key = new Uint8Array(await readFile(path))
     // A copied folder may have lost the file's mode.
-    await chmod(path, ownerOnly)
+    closeToOthers(path)
   } catch (error) {
     if (errorCode(error) === 'ENOENT') return null
     throw storeError('read', path, error)

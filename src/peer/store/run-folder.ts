@@ -1,8 +1,9 @@
 // Chooses the folder of a run: a fresh one for a new run, the old one for a resumed run, never another run's.
 import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs'
-import { dirname, join, normalize, parse } from 'node:path'
+import { dirname, join, normalize, parse, resolve } from 'node:path'
+import { closeToOthers, privateFolder } from '../../base/node/owner-only.js'
 import { UserError } from '../../base/user-error.js'
-import { peerPaths, runPaths } from './run-paths.js'
+import { groupPaths, OF_WHOLE_RUN, peerPaths, runPaths, textsBeside } from './run-paths.js'
 import { errorCode, storeError } from './store-error.js'
 
 export interface RunFolderRequest {
@@ -39,6 +40,7 @@ export function chooseRunFolder(request: RunFolderRequest, base = 'runs'): RunFo
     )
   }
   create(out)
+  keepPrivate(out)
   return { folder: out, note: null }
 }
 
@@ -104,7 +106,7 @@ function runNumber(entry: string, name: string): number | null {
 /** Creates a folder; false if the folder already existed. */
 function claim(folder: string): boolean {
   try {
-    mkdirSync(folder)
+    mkdirSync(folder, privateFolder)
     return true
   } catch (error) {
     if (errorCode(error) === 'EEXIST') return false
@@ -130,6 +132,22 @@ function makeFolder(folder: string): void {
     makeFolder(dirname(folder))
     mkdirSync(folder)
   }
+}
+
+/**
+ * Closes a run to other accounts, also one of an earlier release. A folder that the user works in or has other files in
+ * keeps its mode, and only the run's own parts are closed.
+ */
+export function keepPrivate(folder: string): void {
+  const { root, ...ofRun } = runPaths(folder)
+  const parts = ['peers', 'stages', 'given.yaml', 'hosts.json'].map((name) => join(folder, name))
+  parts.push(...Object.values(ofRun), textsBeside(folder))
+  const known = [...parts, ...Object.values(groupPaths(folder))]
+  const isOwn = contents(folder).every(
+    (name) => OF_WHOLE_RUN.test(name) || known.includes(join(folder, name)),
+  )
+  if (isOwn && resolve(folder) !== process.cwd()) closeToOthers(folder)
+  parts.forEach(closeToOthers)
 }
 
 /** Removes what stopped peers left of a run that never started; other files stay. */

@@ -19,8 +19,9 @@ export interface RunPaths {
   readonly comparison: string
   /** The tokens of the corpus, if they were fetched from other members. */
   readonly corpus: string
-  /** The files and the validation set of a streamed dataset. They are beside the checkpoints, for runs that continue this one. */
+  /** The files of a streamed dataset. The list is beside the checkpoints, for runs that continue this one. */
   readonly fileList: string
+  /** Its validation set. That is text, so it is not among the checkpoints, which people pass on. */
   readonly validationSet: string
   /** The run's tokenizer, if not every machine has it. It is beside the checkpoints, which need it. */
   readonly tokenizer: string
@@ -84,6 +85,10 @@ export interface PeerPaths extends ReplicaPaths {
   readonly status: string
 }
 
+/** What the stages of a run share, and what commands have made of its results. */
+export const OF_WHOLE_RUN =
+  /^(given\.(json|yaml)|export(-.+)?|\.skein-report|report\.html|plots|table\.md|curves\.csv|tensorboard)$/
+
 /** Tokens of large texts, shared by all runs in the same folder. */
 export const textsBeside = (root: string): string => join(dirname(resolve(root)), '.texts')
 
@@ -93,7 +98,7 @@ export const spareKeysBeside = (root: string, invitation: string): string =>
 
 export const streamPaths = (checkpoints: string) => ({
   fileList: join(checkpoints, 'files.json'),
-  validationSet: join(checkpoints, 'validation.tokens'),
+  validationSet: join(checkpoints, '..', 'validation.tokens'),
 })
 
 export function runPaths(root: string): RunPaths {

@@ -2,6 +2,7 @@
 
 import { mkdir, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { privateFolder } from '../../base/node/owner-only.js'
 import { removeFenced } from './fence.js'
 import { errorCode, storeError } from './store-error.js'
 
@@ -56,10 +57,10 @@ export async function keepNewestVersions(
   }
 }
 
-/** Creates a folder and any missing parents. @throws StoreError */
+/** Creates a folder and any missing parents, for their owner alone. @throws StoreError */
 export async function ensureFolder(folder: string): Promise<void> {
   try {
-    await mkdir(folder, { recursive: true })
+    await mkdir(folder, { recursive: true, mode: privateFolder })
   } catch (error) {
     throw storeError('create', folder, error)
   }
