@@ -141,6 +141,21 @@ describe('A machine that joins with --stay', function () {
     )
   })
 
+  it('keeps the final model of a run that is older than the last four', async () => {
+    for (const stage of [4, 5]) {
+      await founder.ended
+      founder = offer('solo', '--corpus', 'ducks.txt', ...tiny, ...set('name=ducks'))
+      await founder.shows(contribution)
+      await succeed('stop', 'run', '--everywhere')
+      await friend.shows(new RegExp(`stage ${stage}.*waiting for the founder's next run`, 's'))
+    }
+    const oldest = join(friendsFolder, 'stages', '1')
+    assert.equal(existsSync(at(oldest, 'corpus.tokens')), false)
+    await succeed('sample', oldest, 'one', '--length', '1')
+    await succeed('export', oldest)
+    assert.match(await succeed('runs', join(friendsFolder, 'stages')), /stages.1 +finished/)
+  })
+
   it("can be revoked between runs, and the founder's next run can start from the last result", async () => {
     await founder.ended
     assert.match(await succeed('revoke', 'run', 'friend'), /revoked from your later runs/)

@@ -149,7 +149,8 @@ class Helper {
     if (kept === null || compareStages(genesis, kept) > 0) {
       if (kept !== null) await archiveStage(folder, kept)
       if (this.#postponed.failures === 0) await dropDownloads(folder, kept, genesis)
-      await shrinkTo(folder, room.disk - needsOf(asTrained, options.role).disk)
+      const { disk } = needsOf(asTrained, options.role)
+      await shrinkTo(folder, room.disk - disk, this.#maxDisk - disk)
     }
     const int8 = asTrained.allowsInt8 === genesis.allowsInt8 ? options.int8 : 'off'
     if (int8 !== options.int8)

@@ -1,30 +1,40 @@
 // Keeps the folder of a machine that stays within its limits, as run follows run.
 
 import { rm } from 'node:fs/promises'
+import { sum } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import { bytesIn } from '../capacity.js'
 import { spaceIn } from '../doctor/disk.js'
-import { earlierStages, emptyStage } from '../join/stage-folders.js'
-import { groupPaths } from '../store/run-paths.js'
+import { earlierStages, trimStage } from '../join/stage-folders.js'
+import { groupPaths, runPaths } from '../store/run-paths.js'
 
 const KEPT_STAGES = 3
 
-/** The bytes that the folder may grow to. @throws UserError if it cannot be written */
+/** The bytes that a run can get in the folder. @throws UserError if it cannot be written */
 export async function diskRoom(folder: string, maxBytes: number): Promise<number> {
   const space = await spaceIn(folder)
   if ('remedy' in space) throw new UserError('storage', space.what, space.remedy)
-  return Math.min(maxBytes, space.freeBytes + (await bytesIn(folder)))
+  const models = await Promise.all(earlierStages(folder).map((stage) => bytesIn(runPaths(stage).checkpoints)))
+  return Math.min(maxBytes, space.freeBytes + (await bytesIn(folder)) - sum(models))
 }
 
 /**
- * Deletes all but the latest few earlier runs, and those too, the oldest first, while the folder is larger than allowed.
+ * Trims all but the latest few earlier runs to their results, and those too, the oldest first, while the folder is larger
+ * than allowed.
  *
+ * @param budget the limit that the owner has set. Only for that are results deleted too
  * @returns whether it is small enough now
  */
-export async function shrinkTo(folder: string, maxBytes: number): Promise<boolean> {
-  for (const [age, stage] of [...earlierStages(folder).entries()].reverse())
-    if (age >= KEPT_STAGES || (await bytesIn(folder)) > maxBytes) emptyStage(folder, stage)
+export async function shrinkTo(folder: string, maxBytes: number, budget = maxBytes): Promise<boolean> {
+  const stages = [...earlierStages(folder).entries()].reverse()
+  for (const [age, stage] of stages)
+    if (age >= KEPT_STAGES || (await bytesIn(folder)) > maxBytes) await trimStage(folder, stage)
+  for (const [, stage] of stages) {
+    if ((await bytesIn(folder)) <= budget) break
+    const { checkpoints, events, history } = runPaths(stage)
+    for (const path of [checkpoints, events, history]) await rm(path, { recursive: true, force: true })
+  }
   return (await bytesIn(folder)) <= maxBytes
 }
 

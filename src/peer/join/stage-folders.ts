@@ -8,6 +8,7 @@ import { applyEntry } from '../../protocol/core/ledger/apply-entry.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import { entriesFrom, termAt } from '../../protocol/core/ledger/log.js'
 import { compareStages, type Genesis, stageOf } from '../../protocol/swarmfile/genesis.js'
+import { pruneCheckpoints } from '../checkpoints/checkpoints.js'
 import { entryCodec } from '../durable-log.js'
 import { lockPeer, waitForLock } from '../store/folder-lock.js'
 import { ReplicaLog } from '../store/replica-log.js'
@@ -126,13 +127,15 @@ export async function archiveRun(
 }
 
 /**
- * Deletes the model, data and state of an archived stage. Its genesis and the mark of its log's owner stay, so that a
- * peer which ever returns to that stage knows that it has lost its votes.
+ * Deletes the data and state of an archived stage, and all models but its last and its best. Its genesis and the mark of
+ * its log's owner stay, so that a peer which ever returns to that stage knows that it has lost its votes.
  */
-export function emptyStage(folder: string, stage: string): void {
-  const kept = [runPaths(folder).genesis, ...peersIn(folder).map(({ replica }) => replica)]
+export async function trimStage(folder: string, stage: string): Promise<void> {
+  const { genesis, checkpoints, events, history } = runPaths(folder)
+  const kept = [genesis, checkpoints, events, history, ...peersIn(folder).map(({ replica }) => replica)]
   for (const file of filesOfStage(folder))
     if (!kept.includes(join(folder, file))) rmSync(join(stage, file), { recursive: true, force: true })
+  await pruneCheckpoints(runPaths(stage).checkpoints, 1, 1)
 }
 
 /** Moves a member's folder on to a later stage. Of several peers that share it, the first does that for all. */

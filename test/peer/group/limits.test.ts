@@ -7,10 +7,12 @@ import { join } from 'node:path'
 import type { PeerId } from '../../../src/base/ids.js'
 import { isolatedEnvironment } from '../../../src/cli/stay/peer-process.js'
 import { hubEndpoint } from '../../../src/data/hub/endpoint.js'
+import { markBest } from '../../../src/peer/checkpoints/best-checkpoint.js'
 import { asTrainedWithin, needsOf, reasonToSkip } from '../../../src/peer/group/fit.js'
 import { shrinkTo } from '../../../src/peer/group/member-folder.js'
 import { isWithinHours } from '../../../src/peer/options/times.js'
 import { runPaths } from '../../../src/peer/store/run-paths.js'
+import { listVersions, versionPath } from '../../../src/peer/store/versioned-files.js'
 import { adapterSchema } from '../../../src/protocol/swarmfile/adapter-schema.js'
 import type { Genesis } from '../../../src/protocol/swarmfile/genesis.js'
 import { answer } from '../../cli/answers.js'
@@ -88,6 +90,21 @@ describe('A machine that stays', () => {
     assert.deepEqual(await kept(1.5e6), [true, [false, false, false, true]])
     writeFileSync(runPaths(folder).corpus, Buffer.alloc(2e6, 'x'))
     assert.deepEqual(await kept(1.5e6), [false, [false, false, false, false]])
+  })
+
+  it("keeps the last and the best model of every earlier run, unless they exceed its owner's budget", async () => {
+    const member = join(folder, 'member')
+    const { genesis, checkpoints } = runPaths(join(member, 'stages', '1'))
+    await markBest(checkpoints, { version: 2, loss: 1, firstLoss: 2, isResult: true })
+    writeFileSync(genesis, '')
+    for (const version of [1, 2, 3, 4])
+      writeFileSync(versionPath(checkpoints, version), Buffer.alloc(1e6, 'x'))
+    const kept = async (budget: number) => [
+      await shrinkTo(member, 1e6, budget),
+      (await listVersions(checkpoints)).map(({ version }) => version),
+    ]
+    assert.deepEqual(await kept(Number.POSITIVE_INFINITY), [false, [4, 2]])
+    assert.deepEqual(await kept(1e6), [true, []])
   })
 
   it('knows its hours, also across midnight', () => {
