@@ -36,6 +36,7 @@ export class PeerDisk {
   /** Whether the files are to be discarded at the end, because their run has not begun. */
   isProvisional = false
   #isNew = false
+  #sharesEvents = false
   #lock: FolderLock | null = null
   #logs: DurableLog[] = []
   #events: EventLog | null = null
@@ -56,6 +57,7 @@ export class PeerDisk {
    */
   async lock(joins?: JoinRequest): Promise<AbortSignal> {
     this.#isNew = !(await exists(this.paths.root))
+    this.#sharesEvents = await exists(this.run.events)
     this.#lock = await lockPeer(this.paths.lock, this.peer, joins)
     keepPrivate(this.run.root)
     // Earlier releases stored this text among the checkpoints.
@@ -143,7 +145,7 @@ export class PeerDisk {
     await this.close()
     if (!this.#isNew || isLost) return
     await rm(this.paths.root, { recursive: true, force: true })
-    await rm(this.run.events, { force: true })
+    if (!this.#sharesEvents) await rm(this.run.events, { force: true })
     for (const folder of [dirname(this.paths.root), this.run.root]) {
       try {
         await rmdir(folder)

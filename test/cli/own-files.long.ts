@@ -106,6 +106,26 @@ describe('Output', () => {
     assert.match(stderr, /move results\.json elsewhere/)
   })
 
+  it("of a peer that is ended before its run begins is discarded without the user's swarm files", async () => {
+    writeMine('work/peers/mine.yaml')
+    const waiting = place.start(
+      'peer',
+      place.swarm(['ada', 'bob'], 'run: { membership: open }'),
+      '--name',
+      'bob',
+      '--out',
+      'work',
+      '--listen',
+      '127.0.0.1',
+      '--json',
+    )
+    await waiting.shows('"type":')
+    // Both signals are pending when it wakes up, so the second ends it by force.
+    for (const signal of ['SIGSTOP', 'SIGINT', 'SIGTERM', 'SIGCONT'] as const) waiting.process.kill(signal)
+    await waiting.ended
+    assert.equal(textOf('work/peers/mine.yaml'), 'mine')
+  })
+
   it('of a lab does not go to a folder that merely has a lab.json', async () => {
     writeMine('experiments/lab.json')
     const { stderr } = await place.run('lab', 'solo', '--out', 'experiments')

@@ -76,7 +76,7 @@ if (process.platform !== 'win32')
 
     it("keep access to the user's own files in a run's folder, and to nothing else there", async () => {
       mkdirSync(at('project'))
-      await skein(`up solo --corpus ../${place.text()} --out . ${tiny}`, 'project')
+      await skein(`up solo --corpus ${place.text()} --out project ${tiny}`)
       assert.deepEqual([modeOf('project'), exposed('project')], [0o775, []])
       writeFileSync(at('project/notes.txt'), '')
       openUp('project')

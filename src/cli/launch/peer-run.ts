@@ -5,7 +5,7 @@ import { allStop, type PeerOptions, type PeerOutcome } from '../../peer/options/
 import { onStopRequest } from '../../peer/status/stop-requests.js'
 import { discardUnstarted } from '../../peer/store/run-folder.js'
 import { runPaths } from '../../peer/store/run-paths.js'
-import { listVersions } from '../../peer/store/versioned-files.js'
+import { listVersions, namesIn } from '../../peer/store/versioned-files.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { when } from '../../views/format/clock.js'
 import { unseenSwarm } from '../../views/state/swarm-state.js'
@@ -40,6 +40,8 @@ export interface PeerRunOptions {
 export async function runAndShow(context: CommandContext, options: PeerRunOptions): Promise<ExitCode> {
   const { peer, view, toResume, entered } = options
   const { verbose, name, folder } = peer
+  // A peer that does not found its run may be given a folder with other files.
+  const hasOwnFolder = !peer.resume && (await namesIn(folder)).length === 0
   const runPeer = await context.loadPeer()
   const known = peer.swarm?.peers ?? []
   const unseen = unseenSwarm(known)
@@ -58,7 +60,7 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
     interrupted: () => display.note(STOPPING),
     quitting: (hasStateToSave) => {
       if (hasStateToSave) display.note(`ending peer ${name} at once; ${CUT_SHORT}`)
-      if (!peer.resume) discardUnstarted(folder)
+      if (hasOwnFolder) discardUnstarted(folder)
       display.summarize(folder, [toResume()])
     },
   })
@@ -99,6 +101,9 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
         ended: outcome.reason,
       })
     return exitCode(outcome)
+  } catch (error) {
+    if (hasOwnFolder && peer.founder) discardUnstarted(folder)
+    throw error
   } finally {
     display.close()
     unwatch()

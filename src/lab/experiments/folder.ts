@@ -1,7 +1,7 @@
 // The folder of a lab: every run under its key, so that later sweeps can reuse it, and the table of results.
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { closeToOthers } from '../../base/node/owner-only.js'
+import { closeToOthers, isOpenToOthers } from '../../base/node/owner-only.js'
 import { UserError } from '../../base/user-error.js'
 import { sweepTemporary, writeFileAtomically } from '../../peer/store/atomic.js'
 import { type FolderLock, lockFolder } from '../../peer/store/folder-lock.js'
@@ -53,8 +53,9 @@ export class LabFolder {
     }))
     const folder = new LabFolder(path, lock)
     await ensureFolder(folder.#runs)
+    // Earlier releases left a lab open to other accounts.
+    if (isOpenToOthers(folder.#runs) && resolve(path) !== process.cwd()) closeToOthers(path)
     closeToOthers(folder.#runs)
-    if (resolve(path) !== process.cwd()) closeToOthers(path)
     await sweepTemporary(path)
     await folder.#write(requestFile, `${JSON.stringify(request, null, 2)}\n`)
     return folder

@@ -1,7 +1,7 @@
 // Chooses the folder of a run: a fresh one for a new run, the old one for a resumed run, never another run's.
-import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs'
-import { dirname, join, normalize, parse, resolve } from 'node:path'
-import { closeToOthers, privateFolder } from '../../base/node/owner-only.js'
+import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync, statSync } from 'node:fs'
+import { basename, dirname, join, normalize, parse, resolve } from 'node:path'
+import { closeToOthers, isOpenToOthers, privateFolder } from '../../base/node/owner-only.js'
 import { UserError } from '../../base/user-error.js'
 import { groupPaths, OF_WHOLE_RUN, peerPaths, runPaths, textsBeside } from './run-paths.js'
 import { errorCode, storeError } from './store-error.js'
@@ -39,8 +39,7 @@ export function chooseRunFolder(request: RunFolderRequest, base = 'runs'): RunFo
       'add --resume to continue the run in it, or choose another folder with --out',
     )
   }
-  create(out)
-  keepPrivate(out)
+  create(out, privateFolder)
   return { folder: out, note: null }
 }
 
@@ -114,49 +113,59 @@ function claim(folder: string): boolean {
   }
 }
 
-function create(folder: string): void {
+function create(folder: string, mode?: number): void {
   try {
-    makeFolder(folder)
+    makeFolder(folder, mode)
   } catch (error) {
     throw storeError('create', folder, error)
   }
 }
 
 /** Creates parents one by one: Node's recursive option hides why it fails, and sometimes never returns. */
-function makeFolder(folder: string): void {
+function makeFolder(folder: string, mode?: number): void {
   try {
-    mkdirSync(folder)
+    mkdirSync(folder, mode)
   } catch (error) {
     if (errorCode(error) === 'EEXIST' && statSync(folder).isDirectory()) return
     if (errorCode(error) !== 'ENOENT' || dirname(folder) === folder) throw error
     makeFolder(dirname(folder))
-    mkdirSync(folder)
+    mkdirSync(folder, mode)
   }
 }
 
-/**
- * Closes a run to other accounts, also one of an earlier release. A folder that the user works in or has other files in
- * keeps its mode, and only the run's own parts are closed.
- */
-export function keepPrivate(folder: string): void {
+/** What a run stores in its folder, besides the folders of its peers. */
+function partsOf(folder: string): readonly string[] {
   const { root, ...ofRun } = runPaths(folder)
-  const parts = ['peers', 'stages', 'given.yaml', 'hosts.json'].map((name) => join(folder, name))
-  parts.push(...Object.values(ofRun), textsBeside(folder))
-  const known = [...parts, ...Object.values(groupPaths(folder))]
-  const isOwn = contents(folder).every(
-    (name) => OF_WHOLE_RUN.test(name) || known.includes(join(folder, name)),
-  )
-  if (isOwn && resolve(folder) !== process.cwd()) closeToOthers(folder)
-  parts.forEach(closeToOthers)
+  return [
+    ...Object.values(ofRun),
+    ...['stages', 'given.yaml', 'hosts.json'].map((name) => join(folder, name)),
+  ]
 }
 
-/** Removes what stopped peers left of a run that never started; other files stay. */
+/**
+ * Closes a run of an earlier release to other accounts. A folder that the user works in or has other files in keeps its
+ * mode, and only the run's own parts are closed.
+ */
+export function keepPrivate(folder: string): void {
+  const peers = contents(join(folder, 'peers')).map((name) => peerPaths(folder, name))
+  const open = peers.flatMap(({ root, key }) => (existsSync(key) && isOpenToOthers(root) ? root : []))
+  if (open.length === 0) return
+  const known = [...partsOf(folder), ...Object.values(groupPaths(folder))].map((path) => basename(path))
+  const isOwn = (name: string) => OF_WHOLE_RUN.test(name) || [...known, 'peers', 'hosts.lock'].includes(name)
+  if (resolve(folder) !== process.cwd() && contents(folder).every(isOwn)) closeToOthers(folder)
+  for (const path of [...partsOf(folder), textsBeside(folder), ...open]) closeToOthers(path)
+}
+
+/** Removes what stopped peers left of a run that never started, in a folder that was empty before; other files stay. */
 export function discardUnstarted(folder: string): void {
-  const { events, genesis, page } = runPaths(folder)
-  if (existsSync(genesis) || existsSync(join(folder, 'stages'))) return
-  rmSync(dirname(peerPaths(folder, 'any').root), { recursive: true, force: true })
-  for (const path of [events, page]) rmSync(path, { force: true })
-  if (contents(folder).length === 0) rmSync(folder, { recursive: true, force: true })
+  if (existsSync(runPaths(folder).genesis) || existsSync(join(folder, 'stages'))) return
+  for (const path of [join(folder, 'peers'), ...partsOf(folder)])
+    rmSync(path, { recursive: true, force: true })
+  try {
+    rmdirSync(folder)
+  } catch {
+    // It has other files, or is the working directory, a link or a whole disk.
+  }
 }
 
 /** The names in a folder; empty if it does not exist. */

@@ -46,6 +46,15 @@ describe('The folder of a new run', () => {
       assert.throws(() => chooseRunFolder({ ...fresh, out }), says(/is not empty.*--resume.*--out/))
     }))
 
+  it('keeps its events if another peer in it cannot join', () =>
+    withFolder(async (folder) => {
+      await writeFile(runPaths(folder).events, '{}\n')
+      const disk = new PeerDisk(folder, 'bob')
+      await disk.lock()
+      await disk.discard()
+      assert.deepEqual(await readdir(folder), ['events.jsonl'])
+    }))
+
   it('can be reused if a run ended before it started, but not afterwards', () =>
     withFolder(async (folder) => {
       const out = chooseRunFolder({ ...fresh, out: join(folder, 'new') }).folder
