@@ -1,6 +1,7 @@
 // Runs one peer from start to end: its folder, its network, its run, its engine, and the core that decides.
 
 import { once } from 'node:events'
+import { existsSync } from 'node:fs'
 import { quoted } from '../base/node/shell.js'
 import { UserError } from '../base/user-error.js'
 import type { EventRecord } from '../protocol/core/reports.js'
@@ -20,6 +21,7 @@ import { runToEnd } from './phases/run-to-end.js'
 import { startCore } from './phases/start-core.js'
 import { Reporter } from './reporter.js'
 import { runPaths } from './store/run-paths.js'
+import { storeErrorIn, withResume } from './store/store-error.js'
 
 /** @param open opens the trainer; a parameter so that tests need no engine */
 export async function runPeer(
@@ -55,7 +57,10 @@ async function followStages(
       next = genesis
       superseded.abort()
     },
-  )
+  ).catch((thrown) => {
+    const error = storeErrorIn(thrown) ?? thrown
+    throw existsSync(runPaths(given.folder).genesis) ? withResume(error) : error
+  })
   if (next === undefined || stop.aborted || given.checkedStage !== undefined) return outcome
   if (offerOf(next) !== offerOf((await loadGenesis(runPaths(given.folder).genesis)) ?? next))
     throw new UserError(

@@ -8,6 +8,7 @@ import type { RunFiles } from '../../lab/experiments/run-sweep.js'
 import { deviceOf, type EngineOptions } from '../../peer/options/resolve.js'
 import { writeFileAtomically } from '../../peer/store/atomic.js'
 import { runPaths } from '../../peer/store/run-paths.js'
+import { storeErrorIn } from '../../peer/store/store-error.js'
 import { readSwarmFile } from '../../peer/swarm-source.js'
 import type { RunRecord } from '../../protocol/records.js'
 import type { CommandContext, ExitCode } from '../context.js'
@@ -34,7 +35,8 @@ async function trials(context: CommandContext, engine: EngineOptions): Promise<E
       await sendToParent({ kind: 'tried' })
     }
     return 0
-  } catch (error) {
+  } catch (thrown) {
+    const error = storeErrorIn(thrown) ?? thrown
     if (error instanceof UserError) await sendToParent(failedMessage(error))
     throw error
   }

@@ -18,8 +18,7 @@ interface Explanation {
 }
 
 const elsewhere = 'choose another folder with --out'
-// The code that writes a file does not know which command is running.
-const again = 'run the command again, with --resume where it has that option'
+const again = 'run the command again'
 const explanations: Readonly<Record<string, Explanation>> = {
   ENOSPC: {
     why: 'the disk is full',
@@ -67,6 +66,12 @@ export function storeErrorIn(error: unknown): StoreError | null {
   const { path = 'a file' } = error as NodeJS.ErrnoException
   return storeError('use', path, error)
 }
+
+/** Completes the remedy of a file error for a run that has begun. Not every command has that option: a lab does not. */
+export const withResume = (error: unknown): unknown =>
+  error instanceof UserError && error.remedy.endsWith(`, then ${again}`)
+    ? Object.assign(error, { remedy: `${error.remedy}, with --resume where it has that option` })
+    : error
 
 /** The system's code for an error, such as ENOENT; null if it has none. */
 export function errorCode(error: unknown): string | null {

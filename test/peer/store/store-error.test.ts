@@ -23,8 +23,7 @@ describe('A system error', () => {
         path,
       })
       assert.equal(storeErrorIn(full)?.message, `cannot use ${path}: the disk is full (ENOSPC)`)
-      // Not every command has that option: a lab continues without it.
-      assert.match(storeErrorIn(full)?.remedy ?? '', /run the command again, with --resume where it has that/)
+      assert.equal(storeErrorIn(full)?.remedy, 'free some space, then run the command again')
     }))
 
   it('is a bug in the program if it is about a missing file, and so is any other error', async () => {

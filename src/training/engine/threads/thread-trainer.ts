@@ -261,7 +261,8 @@ function deserialize(serialized: SerializedError): Error {
   const { message, stack, fields } = serialized
   if (fields.name === 'RoundAborted') return new RoundAborted(message)
   const error = deserializeError(serialized)
-  if (error instanceof UserError) return error
+  // No other engine helps with a full disk.
+  if (error instanceof UserError || fields.code === 'ENOSPC' || fields.code === 'EDQUOT') return error
   return new UserError(
     'engine',
     `the training thread failed: ${message}`,
