@@ -87,7 +87,7 @@ async function printNewTicket(
 ): Promise<void> {
   const { issueTicket } = await import('../../peer/join/issue-ticket.js')
   const { TICKET_MS } = await import('../../peer/join/startup-tickets.js')
-  const closed = 'its ticket admits no new machines'
+  const closed = 'the old ticket admits no new machines'
   try {
     if (signer === null) return
     const paths = peerPaths(folder, signer.name)

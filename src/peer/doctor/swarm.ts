@@ -13,7 +13,7 @@ import { isOnOtherPrivateNetwork } from '../../network/reach/paths.js'
 import { peerOf } from '../../network/reach/reconnect-queue.js'
 import { queryStunServers, stunServersAt } from '../../network/reach/stun-client.js'
 import type { HelloAnswer, Mesh, MeshHandlers } from '../../protocol/ports/mesh.js'
-import { type Attempt, isByKey, isLanOnly, relayOn } from '../../protocol/ports/paths.js'
+import { type Attempt, isByKey, isLanOnly, relayOn, withoutSecret } from '../../protocol/ports/paths.js'
 import type { AddressProbe, Introduction, Probe } from '../../protocol/ports/probe.js'
 import { type Genesis, originOf, parseGenesis, runIdOf } from '../../protocol/swarmfile/genesis.js'
 import type { Invitation } from '../../protocol/wire/certificates.js'
@@ -168,7 +168,8 @@ class Examination {
       Promise.all(this.relays.map((relay) => probe.call(relay))),
     )
     const held = mesh.relays()
-    for (const call of calls) tell({ about: 'relay', call, hasPlace: held.includes(call.address) })
+    for (const call of calls)
+      tell({ about: 'relay', call, hasPlace: held.includes(withoutSecret(call.address)) })
   }
 
   /** The peers that answered, best connection first. */
