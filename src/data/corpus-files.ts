@@ -11,7 +11,9 @@ import type { ChosenSplits, SplitRequest } from './choose-splits.js'
 import { dataError, noTextIn, skippedFor, unreadableError, whereNamed } from './data-error.js'
 import { type DataFile, type FileFormat, localFile } from './data-file.js'
 import { filesIn, isDocument } from './documents/read.js'
+import { holdsText } from './formats/binary-formats.js'
 import { detectFormat, formatOf, type Known } from './formats/detect-format.js'
+import type { DocumentStream } from './formats/document.js'
 import { asLeftOut, localSplits } from './local-splits.js'
 import { dividedByName, isDescription } from './parts.js'
 
@@ -30,6 +32,8 @@ interface Wanted extends Known {
   readonly hasSpeaker: boolean
   /** The requested splits; null to divide the files as reader versions before 5 do. */
   readonly splits: SplitRequest | null
+  /** Reads a file, to compare it with one of the same name. Reader versions before 8 go by the name alone. */
+  readonly read?: (file: DataFile) => DocumentStream
 }
 
 /** @throws UserError if nothing matches */
@@ -111,10 +115,17 @@ async function readable(
   for await (const one of examined(files, wanted, opensArchives))
     if ('why' in one) leftOut.push(one)
     else if (one.bytes > 0) texts.push(one)
-  const copies = await copiesAmong(texts)
+  const copies = await copiesAmong(texts, wanted)
   for (const [{ name: path, bytes }, why] of copies) leftOut.push({ path, bytes, why })
-  return { texts: texts.filter((file) => !copies.has(file)), leftOut }
+  // A file that cannot be read needs no remedy if it has been converted or unpacked already.
+  const stems = new Set(texts.flatMap(({ name }) => [name, stemOf(name)]))
+  return {
+    texts: texts.filter((file) => !copies.has(file)),
+    leftOut: leftOut.map((one) => (stems.has(stemOf(one.path)) ? { ...one, remedy: undefined } : one)),
+  }
 }
+
+const stemOf = (name: string): string => name.slice(0, name.length - extname(name).length)
 
 type Found = AsyncGenerator<DataFile | LeftOut, void, undefined>
 
@@ -148,7 +159,13 @@ async function examineFile(given: string | DataFile, wanted: Wanted): Promise<Da
   try {
     const file = typeof given === 'string' ? await localFile(given) : given
     const form = await detectFormat(file, wanted.column, wanted)
-    if ('remedy' in form) return { path, bytes: file.bytes, why: `it is ${form.what}` }
+    if ('remedy' in form)
+      return {
+        path,
+        bytes: file.bytes,
+        why: `it is ${form.what}`,
+        ...(holdsText(form) && { remedy: form.remedy }),
+      }
     const isChat = wanted.hasSpeaker && form.messenger?.speakers !== undefined
     return { ...file, form, isOptional: file.isPacked || isChat || isDocument({ form }) }
   } catch (error) {
@@ -252,15 +269,41 @@ const conversions: Partial<Record<FileFormat['kind'], readonly string[]>> = {
   xlsx: ['.csv', '.tsv'],
 }
 
+/** The letters and digits of a file, which every conversion keeps. A file that cannot be read has none. */
+async function lettersOf(file: DataFile, read: NonNullable<Wanted['read']>): Promise<string> {
+  const pieces: Uint8Array[] = []
+  for await (const { bytes } of read({ ...file, isOptional: true })) pieces.push(bytes.slice())
+  return Buffer.concat(pieces)
+    .toString()
+    .normalize('NFKC')
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N}]+/gu, '')
+}
+
+/** Whether a text has at least 95 % of up to 200 evenly spaced snippets of another. The rest allows for page numbers. */
+function isWithin(copy: string, text: string): boolean {
+  const step = Math.max(24, Math.ceil(copy.length / 200))
+  const snippets = Array.from({ length: Math.ceil(copy.length / step) }, (_, i) =>
+    copy.slice(i * step, i * step + 24),
+  )
+  return snippets.filter((snippet) => text.includes(snippet)).length >= 0.95 * snippets.length
+}
+
 /** Duplicate files, each with the reason to skip it. They would leak validation data into training. */
-async function copiesAmong(files: readonly DataFile[]): Promise<ReadonlyMap<DataFile, string>> {
-  const names = new Set(files.map(({ name }) => name))
+async function copiesAmong(
+  files: readonly DataFile[],
+  { read }: Wanted,
+): Promise<ReadonlyMap<DataFile, string>> {
+  const named = new Map(files.map((file) => [file.name, file]))
   const copies = new Map<DataFile, string>()
   for (const file of files) {
     const { name, form = { kind: 'text' } } = file
-    const stem = name.slice(0, name.length - extname(name).length)
-    const other = conversions[form.kind]?.find((ending) => stem + ending !== name && names.has(stem + ending))
-    if (other !== undefined) copies.set(file, `the ${other} file of the same name is read instead`)
+    for (const ending of conversions[form.kind] ?? []) {
+      const other = named.get(stemOf(name) + ending) ?? file
+      if (other === file || copies.has(file)) continue
+      if (read === undefined || isWithin(await lettersOf(file, read), await lettersOf(other, read)))
+        copies.set(file, `the ${ending} file of the same name is read instead`)
+    }
   }
   const keyOf = ({ name, bytes }: DataFile) => `${basename(name)} ${bytes}`
   const packed = files.filter(({ isPacked }) => isPacked)

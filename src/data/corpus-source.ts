@@ -75,6 +75,8 @@ export async function corpusSource(
   if (!readerOf(rules).decodesFiles) return legacySource(corpus, listener)
   const column = namedPair(layout)?.answerColumn ?? layout.column ?? usualColumn
   const splits = splitRequest(layout, rules)
+  const documents = documentReader({ ...layout, isForTokenizer }, rules, tokenizer)
+  const reading = { column: layout.column ?? usualColumn, template: layout.template }
   const wanted = {
     splits,
     column,
@@ -82,20 +84,17 @@ export async function corpusSource(
     drawings: dropsNoise({ rules, noise: layout.noise }),
     hasSpeaker: layout.speaker !== undefined,
     ids: mayStream,
+    ...(readerOf(rules).comparesCopies && { read: (file: DataFile) => documents(file, reading) }),
   }
   const files = isHubReference(corpus)
     ? await hubDataset(corpus, listener, splits)
     : { ...(await corpusFiles(corpus, wanted)), revision: null }
-  const source = {
-    ...files,
-    rules,
-    documents: documentReader({ ...layout, isForTokenizer }, rules, tokenizer),
-  }
+  const source = { ...files, rules, documents }
   const ids = mayStream ? await idsIn(files.train[0], layout.column) : null
   if (ids !== null) return { ...source, ids }
   const isRequired = layout.validationSplit !== undefined || layout.isForEvaluation
   if (splits === null || isRequired || (layout.heldOut === 0 && !isForTokenizer)) return source
-  return withoutUnlabelled(source, { column: layout.column ?? usualColumn, template: layout.template })
+  return withoutUnlabelled(source, reading)
 }
 
 /** Reads the documents of files in the way that a run's configuration asks for. */

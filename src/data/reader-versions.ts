@@ -1,8 +1,8 @@
 // The versions of the rules for reading a dataset. A run keeps the version that it began with, and so its tokens.
 
 /** Version 1 takes files byte for byte. */
-export type ReaderVersion = 1 | 2 | 3 | 4 | 5 | 6 | 7
-export const currentReaderVersion = 7 as const
+export type ReaderVersion = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8
+export const currentReaderVersion = 8 as const
 
 /** The version that introduced each property. */
 const introducedIn = {
@@ -29,6 +29,12 @@ const introducedIn = {
   followsPrompts: 6,
   /** A record that mentions the end token, such as a web page about language models, has it as ordinary text. */
   quotesEndToken: 7,
+  /** A document beside one of the same name is skipped only if it has the same text. */
+  comparesCopies: 8,
+  /** The context grows for every conversation, also for a rare long one. */
+  keepsOutliers: 8,
+  /** A dataset is refused if much of it cannot be read. */
+  refusesUnreadable: 8,
 } as const satisfies Record<string, ReaderVersion>
 
 export type Reader = Readonly<Record<keyof typeof introducedIn, boolean>>

@@ -43,7 +43,9 @@ describe('A model whose chat template has a date and variables', function () {
     assert.match(printed, /^reads +("\d" ){4}"M" /m)
     assert.match(printed, /"<\|im_start\|>"\nlearns +"O" "K" "<\|im_end\|>"\n/)
     assert.match(printed, /--set '?run.data.templateVariables.wordy=true/)
-    assert.doesNotMatch(printed, /warning/)
+    assert.deepEqual(printed.match(/warning: .{0,50}/g), [
+      'warning: 40 of 40 conversations are longer than the context',
+    ])
   })
 
   it('is trained, resumed, asked and exported with them', async () => {

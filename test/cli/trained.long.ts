@@ -165,8 +165,9 @@ describe('A trained model on the command line', () => {
     for (const told of [stderr, stdout])
       assert.match(
         told,
-        /10 conversations: `label` is false.*\n.*`topic` in 20 rows[\s\S]*will not learn to stop/,
+        /10 conversations: `label` is false.*\n(.*only what lies beyond.*\n)?.*`topic` in 20 rows[\s\S]*will not learn to stop/,
       )
+    assert.match(stdout, /20 conversations: only what lies beyond the context of 32 tokens/)
     assert.match(stdout, /begins +\| Who flies, 1\?\n[\s\S]*next: .*solo\.yaml .* --from brief\n/)
   })
 

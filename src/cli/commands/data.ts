@@ -7,13 +7,16 @@ import { type Command, Option } from 'commander'
 import { settledTemplate } from '../../data/chat/template-settings.js'
 import type { CorpusListener } from '../../data/corpus-source.js'
 import { ofArgument } from '../../data/data-error.js'
+import { checkReadable } from '../../data/readable-share.js'
 import { textCacheFolder } from '../../data/text-builder.js'
 import { isHuggingFaceFolder } from '../../peer/checkpoints/stored-model.js'
 import { type DescribedModel, describeModel, tokenizerSetting } from '../../peer/checkpoints/trained-model.js'
 import { loadDataset } from '../../peer/dataset/dataset.js'
+import { fitConversations, withTooLong } from '../../peer/dataset/packed-text.js'
+import { openSwarmFile, swarmIn } from '../../peer/swarm-source.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import { type DataLayout, layoutArguments, layoutOf } from '../../protocol/swarmfile/data-layout.js'
-import { runSchema } from '../../protocol/swarmfile/run-schema.js'
+import { type RunConfig, runSchema } from '../../protocol/swarmfile/run-schema.js'
 import { clean, cleanLines } from '../../views/format/format.js'
 import { textFacts } from '../../views/terminal/corpus-text.js'
 import { commandLine } from '../command-line.js'
@@ -21,6 +24,7 @@ import type { CommandContext } from '../context.js'
 import { fetchModelArgument } from '../options/model-argument.js'
 import { addLayoutOptions, wholeNumber } from '../options/run-options.js'
 import { type Variables, variableArguments, withVariable } from '../options/template-variables.js'
+import { warmStartAssignments } from '../options/warm-start-options.js'
 import { exampleTokens, type ShownToken, tokenLines } from '../output/example-tokens.js'
 import { warningOn, withProgress } from '../output/progress.js'
 
@@ -73,7 +77,8 @@ export function addData(program: Command, { io }: CommandContext): void {
     )
     .action(async (corpus: string, options: DataOptions) => {
       const { tokenizer, from, json } = options
-      const trained = from === undefined ? null : await describeModel(await fetchModelArgument(from, io))
+      const place = from === undefined ? null : await fetchModelArgument(from, io)
+      const trained = place === null ? null : await describeModel(place)
       const tokens = trained === null ? { tokenizer } : settingsOf(trained)
       const template = settledTemplate({
         template: trained?.template ?? undefined,
@@ -103,16 +108,26 @@ export function addData(program: Command, { io }: CommandContext): void {
             loadDataset(run, corpus, listener, { texts, packing: 'none', mayStream: true }),
           )
         })
+        if (look !== null && dataset.tokens.masksPrompts) {
+          const next = await suggestedRun(trained, place)
+          look = withTooLong(
+            look,
+            fitConversations(next, dataset.tokens, dataset.ensureShard === undefined),
+            next,
+            false,
+          )
+        }
         if (options.tokens !== undefined) shown = exampleTokens(dataset, options.tokens)
       } finally {
         await rm(texts, { recursive: true, force: true })
       }
-      if (look !== null)
-        io.stdout.write(
-          json
-            ? `${JSON.stringify({ ...look, tokens: shown })}\n`
-            : describe(look, corpus, options, trained, shown),
-        )
+      if (look === null) return
+      io.stdout.write(
+        json
+          ? `${JSON.stringify({ ...look, tokens: shown })}\n`
+          : describe(look, corpus, options, trained, shown),
+      )
+      checkReadable(look)
     })
 }
 
@@ -126,6 +141,12 @@ const settingsOf = (trained: DescribedModel) => ({
 function swarmFileFor(trained: DescribedModel | null): string {
   if (trained === null) return 'peers/trio.yaml'
   return trained.adapter !== undefined || isHuggingFaceFolder(trained.place) ? 'finetune' : 'peers/solo.yaml'
+}
+
+/** The settings of the run that is suggested, which decide how long a conversation may be. */
+async function suggestedRun(trained: DescribedModel | null, from: string | null): Promise<RunConfig> {
+  const document = openSwarmFile(swarmFileFor(trained))
+  return swarmIn(document, from === null ? [] : await warmStartAssignments(from, { document, set: [] })).run
 }
 
 function describe(

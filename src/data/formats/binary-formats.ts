@@ -13,6 +13,9 @@ const asCsv = 'save the sheet as CSV, and use that file'
 const unpacked = 'unpack it into a folder, and use that folder'
 const noText = 'leave it out, and choose a text file'
 
+/** Whether there is text in such a file, which its remedy gets out. */
+export const holdsText = ({ what, remedy }: Refusal): boolean => remedy !== noText && what !== 'an image'
+
 /** The bytes that identify a format, as Latin-1 characters, and their position. */
 type Magic = readonly [bytes: string, what: string, remedy: string, at?: number]
 

@@ -17,6 +17,7 @@ import { usualColumn } from '../../data/formats/columns.js'
 import { asReadBy, legacyTokenizer, withoutBos } from '../../data/legacy-reader.js'
 import { dataManifest, manifestDifference, nameOfTokens } from '../../data/manifest.js'
 import { openRunTokenizer, openTokenizer } from '../../data/open-tokenizer.js'
+import { checkReadable } from '../../data/readable-share.js'
 import { currentReaderVersion, type ReaderVersion, readerOf } from '../../data/reader-versions.js'
 import { openSamples } from '../../data/samples/open-samples.js'
 import { openSharded } from '../../data/sharded-corpus.js'
@@ -106,12 +107,13 @@ export async function loadDataset(
     { rules, texts, mayStream },
   )
   const { ensureShard } = read
+  if (readerOf(rules).refusesUnreadable && known !== 'none') looks.forEach(checkReadable)
   if (!read.tokens.masksPrompts || !readerOf(rules).keepsConversationsApart || known === 'none') {
     for (const look of looks) listener.found?.(look)
     return read
   }
   const model = known === undefined ? run.model : { ...run.model, context: known.context }
-  const first = fitConversations({ ...run, model }, read.tokens, ensureShard === undefined)
+  const first = fitConversations({ ...run, model }, read.tokens, ensureShard === undefined, rules)
   const resplit = ensureShard === undefined ? holdOutAnother(read.tokens, first.packing) : null
   if (resplit !== null)
     listener.warn(
@@ -123,7 +125,7 @@ export async function loadDataset(
     ...read.manifest,
     ...(resplit && dataManifest({ ...resplit, heldOutBy }, read.tokenizer)),
   }
-  const fit = resplit === null ? first : fitConversations({ ...run, model }, resplit)
+  const fit = resplit === null ? first : fitConversations({ ...run, model }, resplit, true, rules)
   const look = withTooLong(looks[0], fit, run)
   const part = ensureShard === undefined ? tokens.train : tokens.heldOut
   const answers =

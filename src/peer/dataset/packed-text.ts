@@ -3,6 +3,7 @@
 import { openTokens } from '../../base/node/token-file.js'
 import { isStart } from '../../base/tokens.js'
 import { dataError } from '../../data/data-error.js'
+import { type ReaderVersion, readerOf } from '../../data/reader-versions.js'
 import { joined } from '../../data/tokenize.js'
 import { sequencesIn } from '../../protocol/inner/conversations.js'
 import { type Fit, fitRows } from '../../protocol/inner/row-size.js'
@@ -15,7 +16,7 @@ import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { predictionsOf } from '../../training/model/config.js'
 
 /** The context grows no further unless it is asked to, as the memory of attention grows with its square. */
-const maxUnasked = 4_096
+const maxUnasked = 8_192
 
 type Run = Pick<RunConfig, 'model' | 'inner' | 'warmStart'> & Partial<Pick<RunConfig, 'adapter' | 'data'>>
 
@@ -35,13 +36,21 @@ export function fitConversations(
   run: Run,
   { train, heldOut }: Pick<TokenSplit, 'train' | 'heldOut'>,
   isRead = true,
+  rules?: ReaderVersion,
 ): Fit {
   const { model, inner } = run
   const least = predictionsOf(model)
   const most = model.context ?? Math.max(least, Math.min(maxUnasked, maxContext(run)))
   // A site recomputes its row size at every start, so the result must stay the same.
   const trims = run.adapter !== undefined && run.data?.at !== 'home'
-  const wishes = { contexts: [least, most], batch: inner.batch, packs: packs(model), trims } as const
+  const cutsOutliers = !readerOf(rules).keepsOutliers
+  const wishes = {
+    contexts: [least, most],
+    batch: inner.batch,
+    packs: packs(model),
+    trims,
+    cutsOutliers,
+  } as const
   return fitRows(isRead ? openTokens(train) : { unread: train.length }, openTokens(heldOut), wishes)
 }
 
@@ -99,13 +108,22 @@ const tooLongText = (
 ): string =>
   `${cut + lost} of ${of} ${what} are longer than the context of ${packing.context} tokens, the longest has ${longest}`
 
-/** @throws UserError if nothing is left to train on, or to validate on */
-export function withTooLong(look: CorpusSummary, { packing, tooLong }: Fit, run: RunConfig): CorpusSummary {
+/**
+ * @param isForRun false if the dataset is only looked at
+ * @throws UserError if a run has nothing left to train on, or to validate on
+ */
+export function withTooLong(
+  look: CorpusSummary,
+  { packing, tooLong }: Fit,
+  run: RunConfig,
+  isForRun = true,
+): CorpusSummary {
   const { cut, lost, longest } = tooLong
   const { context, conversations, heldOut } = packing
-  const remedy = longest - 1 <= maxContext(run) ? `use --set run.model.context=${longest - 1}` : shorten
+  const remedy =
+    longest - 1 <= maxContext(run) ? `start the run with --set run.model.context=${longest - 1}` : shorten
   const problem = tooLongText({ packing, tooLong }, look.isPart ? 'held-out conversations' : 'conversations')
-  if (conversations === 0 || (heldOut === 0 && hasHeldOut(run))) {
+  if (isForRun && (conversations === 0 || (heldOut === 0 && hasHeldOut(run)))) {
     if (lost > 0) throw dataError(`in ${look.source}, ${problem}; too few answers are left`, remedy)
     throw dataError(
       `${look.source} has too few conversations to train on some and hold out another`,

@@ -75,7 +75,7 @@ const dataManifestSchema = z.strictObject({
     .optional()
     .describe('Set if the dataset is streamed. `content` is then the hash of the list of its files.'),
   rules: z
-    .literal([2, 3, 4, 5, 6, 7])
+    .literal([2, 3, 4, 5, 6, 7, 8])
     .optional()
     .describe(
       'Version of the rules for reading its files. By default the first rules, which take text byte for byte.',

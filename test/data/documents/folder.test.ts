@@ -45,6 +45,22 @@ describe('A folder of notes', () => {
       assert.match(stdout, /documents +10; 4\.\d+ kB.*--noise keep\n$/s)
     }))
 
+  it('gives a stored run neither a document that it took for a copy, nor a refusal', () =>
+    withFiles(
+      {
+        'a.txt': 'The geese flew south. '.repeat(40),
+        'a.pdf': pdfOf([['On ducks']]),
+        'b.pdf': pdfOf([[]]),
+        'c.pdf': pdfOf([[]]),
+      },
+      async (corpus) => {
+        const run = runSchema.parse({ model: { preset: 'nano' }, data: { corpus, shards: 1 } })
+        const { manifest } = await loadDataset(run, corpus, silentListener, { rules: 7 })
+        assert.equal(manifest.trainTokens + manifest.heldOutTokens, 881)
+        await assert.rejects(loadDataset(run, corpus), /2 of the 4 files/)
+      },
+    ))
+
   it('gives a stored run the tokens that it began with, also a private one', () =>
     withFiles(notes, async (corpus) => {
       // As computed by the last release with these rules.

@@ -150,8 +150,13 @@ describe('The rows of a run on conversations', () => {
     assert.deepEqual([packing.context, packing.row, batch], [1024, { slots: 1000, targets: 464 }, 8])
   })
 
-  it('do not grow for outliers, which are counted as truncated or lost', () => {
-    const { packing, tooLong } = fitted([...many, chat(0, 20, 3000), chat(1, 2000)])
+  it('grow for a single long conversation, unless it exceeds the limit anyway', () => {
+    const { packing, tooLong } = fitted([...many, chat(0, 20, 3000), chat(1, 5000)])
+    assert.deepEqual([packing.context, tooLong.cut, tooLong.lost], [3136, 0, 1])
+  })
+
+  it('do not grow for outliers in a stored run, which counts them as truncated or lost', () => {
+    const { packing, tooLong } = fitted([...many, chat(0, 20, 3000), chat(1, 2000)], { cutsOutliers: true })
     assert.equal(packing.context, 160)
     assert.deepEqual(tooLong, { of: 203, cut: 1, lost: 1, longest: 3120 })
     assert.equal(packing.conversations, 201)
