@@ -243,6 +243,7 @@ export function peerSetup(
     ...(splitting && { splitting }),
     // Validation uses float32 and computes the padding, so a batch takes about as long as a step of adapters.
     ...(run.adapter && { validationSteps: Math.min(run.validation.batches, figures.heldOutBatches || 0) }),
+    ...longestStepOf(data),
     ...(data.stream && { isStreamed: true }),
     examples: examplesOf({ run, data }, figures),
     ...(usesLastVersion({ run, data, continues }) && { isLastResult: true }),
@@ -311,3 +312,9 @@ export function speakerSetup(
 /** The cluster of a peer whose network is unknown. Where clusters average their updates, none may span a slow link. */
 export const defaultCluster = ({ run, clusters }: Pick<Genesis, 'run' | 'clusters'>): string =>
   run.outer.aggregate ? ungrouped : clusters[0].name
+
+/** A step that skips padding costs up to the square of its row's length. Deadlines allow for rows of twice the usual one anyway. */
+function longestStepOf({ packing }: Genesis['data']): Pick<PeerSetup, 'longestStep'> {
+  const ratio = packing?.row && packing.fill ? packing.row.slots / packing.fill.slots : 1
+  return ratio > 2 ? { longestStep: ratio ** 2 } : {}
+}

@@ -81,6 +81,8 @@ export interface RoundExpectation {
   readonly overheads: readonly number[]
   /** The time allowed for transferring the parameters and the contribution, until the worker has completed a round. */
   readonly transferMs?: number
+  /** How many usual steps the costliest one may take, if rows differ much in length. */
+  readonly longestStep?: number
   /** Consecutive failed assignments of this worker. Each one doubles the next deadline. */
   readonly failures: number
 }
@@ -89,14 +91,15 @@ export interface RoundExpectation {
 export const deadlineFactor = (failures: number): number => 2 ** Math.min(failures, maxDoublings)
 
 /** How long a worker may take for a round, in ms, based on the median and spread of recent rounds. */
-export function deadlineMs({ steps, speeds, overheads, transferMs = 0, failures }: RoundExpectation): number {
+export function deadlineMs(expected: RoundExpectation): number {
+  const { steps, speeds, overheads, transferMs = 0, longestStep = 0, failures } = expected
   const backoff = deadlineFactor(failures)
   if (speeds.length === 0) return unmeasuredDeadlineMs * backoff
   const rounds = speeds.map((speed) => (steps / speed) * 1000)
   const expectedMs = median(rounds) + median(overheads)
   const factor = speeds.length === 1 ? singleSampleFactor : minFactor
   const slackMs = spreadsAllowed * (spread(rounds) + spread(overheads)) + Math.max(allowanceMs, transferMs)
-  return Math.ceil((factor * expectedMs + slackMs) * backoff)
+  return Math.ceil((factor * expectedMs + slackMs + (1000 * longestStep) / median(speeds)) * backoff)
 }
 
 /**

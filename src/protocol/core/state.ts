@@ -72,6 +72,8 @@ export interface PeerSetup {
   readonly splitting?: Splitting
   /** About how many local steps a validation costs, if that matters for the forecast of the end. */
   readonly validationSteps?: number
+  /** How many usual steps the one with the longest conversation may take, if that is many. */
+  readonly longestStep?: number
   /** Number of parameters in the model. */
   readonly parameters: number
   /** True if the run started from a trained model. */

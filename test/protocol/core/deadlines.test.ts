@@ -24,6 +24,10 @@ describe('The deadline of a round', () => {
     assert.ok(deadlineMs({ ...known, speeds: [10] }) > deadlineMs(known) + 2_000)
   })
 
+  it('allows for the step with a conversation that is far longer than the others', () => {
+    assert.equal(deadlineMs({ ...known, longestStep: 170 }), deadlineMs(known) + 17_000)
+  })
+
   it('is long before anything was measured', () => {
     assert.equal(deadlineMs({ ...known, speeds: [] }), 600_000)
   })

@@ -27,6 +27,7 @@ export function expectationOf(
     speeds: speedsMeasured(memberOf(lead.proposed, worker)),
     overheads: overheadsOf(lead, worker),
     transferMs: isLinkMeasured ? 0 : firstTransferMs(setup.realParameters ?? setup.parameters),
+    longestStep: setup.longestStep,
     failures: 0,
   }
 }
