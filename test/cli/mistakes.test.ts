@@ -134,7 +134,7 @@ describe('The command line', () => {
       'a relay that should print records',
       ['join', '/ip4/127.0.0.1/tcp/1', '--role', 'relay', '--json'],
       2,
-      /--json: a relay takes no part in the run/,
+      /--json has no effect, because a relay takes no part in the run/,
     ],
     ['a missing run folder', ['sample', 'nowhere', 'Once'], 8, /error: .*nowhere.*\nwhat to do: /],
   ]

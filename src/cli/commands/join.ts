@@ -119,7 +119,10 @@ async function join(
   const targets = target === undefined ? [] : [target]
   const place = readTargets([...targets, ...options.bootstrap])
   if (options.role === 'relay')
-    return relayFor(context, options, own.listen, [...options.relay, ...place.addresses.flatMap(relayOn)])
+    return relayFor(context, command, options, own.listen, [
+      ...options.relay,
+      ...place.addresses.flatMap(relayOn),
+    ])
   const joining = joiningPeer({ ...options, role: options.role }, place)
   const stored = options.resume && options.out ? await loadGenesis(runPaths(options.out).genesis) : null
   checkEffects(command.optsWithGlobals(), joining.listen, stored?.run)

@@ -94,7 +94,7 @@ async function peer(context: CommandContext, command: Command, named?: string): 
   const own = ownEntry(swarm, name, file)
   if (role === 'relay') {
     const { addresses } = readTargets([swarm.bootstrap, bootstrap, ticket].flat())
-    return relayFor(context, options, own.listen, [
+    return relayFor(context, command, options, own.listen, [
       ...swarm.relays,
       ...options.relay,
       ...addresses.flatMap(relayOn),

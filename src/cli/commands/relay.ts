@@ -1,11 +1,12 @@
 // `skein relay`: relays between peers that cannot connect to each other directly.
 import type { Command } from 'commander'
-import { UserError } from '../../base/user-error.js'
+import { noEffect } from '../../peer/options/idle-options.js'
 import { hasPort } from '../../peer/options/listening.js'
 import { readPsk } from '../../peer/options/psk.js'
 import { announceAddresses, certificateOf } from '../../peer/options/resolve.js'
 import type { ParsedOptions } from '../../peer/options/table.js'
 import { isByWebRtc, isLoopbackOnly } from '../../protocol/ports/paths.js'
+import { argumentsFor } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { addListenOptions, addMaxRelay, DEFAULT_MEGABYTES } from '../options/network-options.js'
 import { collect, type RunOptions } from '../options/run-options.js'
@@ -63,6 +64,10 @@ Example:
   )
 }
 
+/** The options of a peer that also mean something to a relay, or that tell it where to find other relays. */
+const ofRelay =
+  /^--(role|name|row|set|out|resume|ticket|bootstrap|listen|announce|upnp|tls-.*|psk|relay|max-upload)$/
+
 /**
  * `--role relay` of `peer` and `join`: relays alongside the other relays of the run.
  *
@@ -71,23 +76,18 @@ Example:
  */
 export function relayFor(
   context: CommandContext,
+  command: Command,
   options: RunOptions,
   listens: readonly string[],
   relays: readonly string[],
 ): Promise<ExitCode> {
-  const { listen, maxUpload, json, out = FOLDER } = options
-  if (json)
-    throw new UserError(
-      'usage',
-      '--json: a relay takes no part in the run and has no events to print',
-      'leave out --json, or --role relay',
-    )
-  if (options.for !== undefined || options.until !== undefined)
-    throw new UserError(
-      'usage',
-      `${options.for === undefined ? '--until' : '--for'}: a relay takes no part in the run, and goes on until it is stopped`,
-      'leave it out, or --role relay',
-    )
+  const { listen, maxUpload, out = FOLDER } = options
+  const [idle] = argumentsFor(
+    { options: command.options.filter(({ long }) => !ofRelay.test(long!)) },
+    options,
+  )
+  if (idle !== undefined)
+    throw noEffect(idle, 'a relay takes no part in the run', 'leave it out, or --role relay')
   const lasting = listens.filter((address) => hasPort(address) && !isLoopbackOnly(address))
   return relay(context, {
     ...options,
