@@ -44,6 +44,8 @@ async function serve(mark: string): Promise<void> {
   const url = await import('node:url')
   const readline = await import('node:readline')
   process.title = 'skein agent'
+  // Node would open its debugger.
+  process.on('SIGUSR1', () => process.kill(process.pid, 'SIGTERM'))
   const cache = paths.join(
     process.env.XDG_CACHE_HOME || paths.join(os.homedir(), '.cache'),
     'skein',

@@ -238,7 +238,7 @@ export const optionTable = {
   tlsKey: { ...file, help: 'PEM file with its private key; example: --tls-key privkey.pem' },
   relay: {
     ...addresses,
-    help: 'multiaddr of a relay for connections that routers would block; may be repeated; example: --relay /ip4/203.0.113.5/tcp/4001/p2p/12D3Koo...',
+    help: 'multiaddr of a relay for connections that routers would block; may be repeated; example: --relay /ip4/203.0.113.5/tcp/4001/secret/5f3c.../p2p/12D3Koo...',
   },
   link: {
     ...flag,

@@ -69,8 +69,9 @@ export async function measuredJoins(
 }
 
 async function joinSeconds(script: string, folder: string, ticket: string, name: string): Promise<number> {
+  await writeFile(join(folder, 'ticket'), ticket)
   const began = performance.now()
-  const guest = new Peer(script, folder, ['join', ticket, '--name', name, '--role', 'worker'])
+  const guest = new Peer(script, folder, ['join', '@ticket', '--name', name, '--role', 'worker'])
   try {
     await guest.first('step-loss')
     return (performance.now() - began) / 1000
