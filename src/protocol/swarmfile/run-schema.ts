@@ -240,7 +240,7 @@ export const runSchema = z.strictObject({
     .enum(['wait', 'train'])
     .optional()
     .describe(
-      'What a worker does after 20 seconds without a leader: `wait`, or `train` on with the peers that it can reach. Their progress is merged if the run gets a leader again. It trains by default under the recipe, and otherwise waits.',
+      'What a worker does after 20 seconds without a leader: `wait`, or `train` on with the peers that it can reach. The next leader merges their progress, unless the run has ended. It trains by default under the recipe, and otherwise waits.',
     ),
   merge: z
     .enum(['auto', 'better', 'average', 'sum'])
