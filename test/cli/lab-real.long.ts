@@ -17,7 +17,7 @@ describe('A row of a sweep, with an outer optimizer in formulas', () => {
   it('runs and resumes on real replicas that agree, and learns what the built-in one does in the lab', async () => {
     const own = { 'run.outer.method': 'formulas', 'run.outer.formulas': builtInFormulas['delayed-nesterov'] }
     const file = `name: exp
-run: { model: { kind: quadratic }, localSteps: 5, startPeers: 2, outer: { bufferSize: 2, activation: 0.1 }, stop: { versions: 15 } }
+run: { recipe: off, model: { kind: quadratic }, localSteps: 5, startPeers: 2, outer: { bufferSize: 2, activation: 0.1 }, stop: { versions: 15 } }
 clusters: [{ name: a }]
 devices: { count: 2, secondsPerStep: [0.01, 0.02] }
 sweep: { seeds: [3], vary: { method: { usual: {}, own: ${JSON.stringify(own)} } } }

@@ -19,7 +19,7 @@ import { script, Workplace } from './processes.js'
 const toy = script('./fixtures/skein-with-toy.js')
 
 const experiment = `name: toy
-run: { startPeers: 2, localSteps: 8, data: { shards: 2 }, inner: { learningRate: 0.05 }, stop: { steps: 200 } }
+run: { recipe: off, startPeers: 2, localSteps: 8, data: { shards: 2 }, inner: { learningRate: 0.05 }, stop: { steps: 200 } }
 clusters: [{ name: a }]
 devices: { count: 2, secondsPerStep: [1, 3] }
 sweep:

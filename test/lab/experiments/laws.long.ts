@@ -16,6 +16,7 @@ const stop = 500
 const experiment = `
 name: laws
 run:
+  recipe: off
   data: { shards: 8 }
   inner: { batch: ${batch}, learningRate: 0.05, warmupSteps: 4 }
   outer: { learningRate: 0.5, bufferSize: ${k} }

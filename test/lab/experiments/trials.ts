@@ -19,6 +19,7 @@ import { modelOf } from '../../../src/training/model/models.js'
 export const four = `
 name: four
 run:
+  recipe: off
   model: { preset: nano, width: 16, context: 16, layers: 1 }
   data: { corpus: 'src/protocol/outer/*.ts' }
   inner: { batch: 4, learningRate: 0.01, warmupSteps: 2, scheduleSteps: 200 }

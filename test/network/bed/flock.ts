@@ -67,7 +67,7 @@ export class Flock {
    */
   swarm(name: string, peers: readonly string[], run: object, devices: object = paced): string {
     const model = { preset: 'nano', layers: 1, context: 8 }
-    const tiny = { model, data: { corpus: this.text() }, inner: { batch: 2 }, localSteps: 5 }
+    const tiny = { model, recipe: 'off', data: { corpus: this.text() }, inner: { batch: 2 }, localSteps: 5 }
     const place = { cluster: 'one', listen: ['/ip4/0.0.0.0/tcp/4001'] }
     const listed = peers.map((peer) => ({ name: peer, ...place }))
     const swarm = { name, run: { ...tiny, ...run }, clusters: [{ name: 'one' }], devices, peers: listed }

@@ -49,9 +49,12 @@ describe('A resumed run', () => {
 
   it('rejects options that would change the run, and gives the alternative', () => {
     const set = ['run.inner.batch=3']
-    assert.throws(() => withOriginalConfig(genesis, file('{ localSteps: 5 }', set), set), {
-      message: /--set run\.inner\.batch=3: the run in this folder was founded with \d+/,
-      remedy: /--from FOLDER/,
-    })
+    assert.throws(
+      () => withOriginalConfig(genesis, file('{ localSteps: 5 }', set), set, () => 'start anew'),
+      {
+        message: /--set run\.inner\.batch=3: the run in this folder was founded with \d+/,
+        remedy: 'start anew',
+      },
+    )
   })
 })

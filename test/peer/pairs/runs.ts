@@ -61,6 +61,7 @@ export function itRunsPairs(
 
 const usual = `name: pair
 run:
+  recipe: off
   model: { kind: llama, preset: nano }
   inner: { learningRate: 0.002, minLearningRate: 0.002, warmupSteps: 1 }
   localSteps: 4
