@@ -26,9 +26,6 @@ const DAY_MS = 24 * 3600 * 1000
 
 const CHECK_MS = 10 * 60 * 1000
 
-/** Whether an address uses secure WebSockets. */
-export const isSecure = (address: string): boolean => /\/(tls(\/sni\/[^/]+)?\/ws|wss)(\/|$)/.test(address)
-
 /**
  * Reads a certificate.
  * @throws UserError if the files cannot be read, do not belong together, or have expired

@@ -9,16 +9,10 @@ import { multiaddr } from '@multiformats/multiaddr'
 import type { Libp2pOptions } from 'libp2p'
 import type { PeerId } from '../../base/ids.js'
 import { UserError } from '../../base/user-error.js'
-import { isByWebRtc } from '../../protocol/ports/paths.js'
+import { isByWebRtc, isSecure } from '../../protocol/ports/paths.js'
 import { innermost } from '../errors.js'
 import type { InternetOptions, InternetTransport } from '../internet/transport.js'
-import {
-  type Certificate,
-  type CertificateFiles,
-  isSecure,
-  makeCertificate,
-  readCertificate,
-} from './certificate.js'
+import { type Certificate, type CertificateFiles, makeCertificate, readCertificate } from './certificate.js'
 import { isLoopback, pathKind } from './paths.js'
 import { relayServer, type Throttle } from './relays/relay.js'
 import { RelayBudget } from './relays/relay-budget.js'

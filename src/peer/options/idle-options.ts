@@ -1,7 +1,7 @@
 // Refuses options that would have no effect on a peer. Those that a run folder remembers are not checked again.
 
 import { UserError } from '../../base/user-error.js'
-import { isSecure } from '../../network/reach/certificate.js'
+import { isSecure } from '../../protocol/ports/paths.js'
 import { isExternal } from '../../protocol/swarmfile/external.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { GivenOptions } from './table.js'

@@ -56,6 +56,9 @@ export const isPublicIpv6 = (address: string): boolean =>
 /** Whether a home router keeps other networks from an address, unless it is set up not to. */
 export const mayBeBlocked = (address: string): boolean => isLanOnly(address) || isPublicIpv6(address)
 
+/** Whether an address uses secure WebSockets. */
+export const isSecure = (address: string): boolean => /\/(tls(\/sni\/[^/]+)?\/ws|wss)(\/|$)/.test(address)
+
 /** Whether a browser can dial the address, or the relay in it: over WebSockets or WebRTC. */
 export const isForBrowsers = (address: string): boolean =>
   /\/(wss?|webrtc-direct)(\/|$)/.test(address.split('/p2p-circuit')[0])

@@ -12,12 +12,12 @@ import { multiaddr } from '@multiformats/multiaddr'
 import {
   type Certificate,
   CertificateWatch,
-  isSecure,
   makeCertificate,
   readCertificate,
 } from '../../../src/network/reach/certificate.js'
 import { portOf } from '../../../src/network/reach/paths.js'
 import { webSocketTransport } from '../../../src/network/reach/websocket.js'
+import { isSecure } from '../../../src/protocol/ports/paths.js'
 import { closePeers, join, numbered, type Peer, startPeer } from '../peers.js'
 
 const reach = { relays: [], relayBytesPerSecond: null, upnp: false }
