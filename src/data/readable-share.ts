@@ -10,7 +10,7 @@ const beyondModel = /such as an image$|reads only text$|^the chat template write
 
 /** Files count by number and by size, so that neither one large scan nor a few stubs stop a run. @throws UserError */
 export function checkReadable({ source, leftOut, kinds = [], dropped = [], documents }: CorpusSummary): void {
-  const unread = leftOut.filter(({ remedy }) => remedy !== undefined)
+  const unread = leftOut.filter(({ remedy, inPart }) => remedy !== undefined && !inPart)
   const read = kinds.filter(({ isRead }) => isRead)
   const files = sum(read.map(({ count }) => count))
   const [lostBytes, readBytes] = [unread, read].map((some) => sum(some.map(({ bytes = 0 }) => bytes)))

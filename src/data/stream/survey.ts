@@ -125,7 +125,7 @@ async function surveySource(
     } catch (error) {
       if (!isDamage(error)) throw error
       failures.push(error)
-      found.skip(skippedFor(error, opened.get(section.file)!.name, section.file.bytes))
+      found.skip({ ...skippedFor(error, opened.get(section.file)!.name, section.file.bytes), inPart: true })
       return null
     }
   }

@@ -8,6 +8,8 @@ export interface LeftOut {
   readonly bytes?: number
   /** How to get its text, if it has any. */
   readonly remedy?: string
+  /** Set if only a section of a streamed file is known to be damaged. */
+  readonly inPart?: true
 }
 
 /** The files with one ending that are read, or those that are skipped. */
