@@ -104,11 +104,9 @@ describe('skein plan', () => {
     )
   })
 
-  it('lists a hierarchy before aggregation in its JSON, unless the file asks for aggregation', async () => {
-    const { stdout } = await answer(
-      ['plan', 'recipe.yaml', '--set', 'devices.count=4', '--on-paper', '--json'],
-      place,
-    )
+  it('lists a hierarchy before aggregation in its JSON, if the file does not aggregate', async () => {
+    const set = ['--set', 'devices.count=4', '--set', 'run.outer.aggregate=false']
+    const { stdout } = await answer(['plan', 'recipe.yaml', ...set, '--on-paper', '--json'], place)
     const { choices }: CrowdPlan = JSON.parse(stdout)
     assert.deepEqual(
       choices.filter(({ codec }) => codec === 'fp32').map(({ layout, members }) => `${layout} ${members}`),
