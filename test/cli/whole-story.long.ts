@@ -22,6 +22,7 @@ const swarm = `
 name: story
 run:
   adapter: {}
+  recipe: off
   inner: { batch: 2 }
   localSteps: 2
   replicas: 4
