@@ -70,7 +70,8 @@ function harming(harm: Harm): Pick<TrialOptions, 'open' | 'record'> & { records:
 
 describe('A model that five unequal workers train', () => {
   const seeds = process.env.SKEIN_CORPUS === undefined ? [1] : [1, 2, 3]
-  const more = 'recipe: auto\n  stop: { minutes: 5 }'
+  // The bound is for exact updates. docs/measurements.md has the larger harm of a copy in 2 bits.
+  const more = 'compression: { codec: fp32 }\n  apart: wait\n  stop: { minutes: 5 }'
   const honest = [1, 2, 4, 10]
   const lossIn = (records: readonly RunRecord[]) => ofType(records, 'run-finished')[0].loss ?? assert.fail()
   const without: number[] = []
