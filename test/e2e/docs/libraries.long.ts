@@ -101,7 +101,7 @@ const tests: Record<keyof typeof libraryUses, () => Promise<void>> = {
 
   async 'trains in a private network, with a relay and secure WebSockets on port 443'() {
     write('swarm.key', `/key/swarm/psk/1.0.0/\n/base16/\n${'5a'.repeat(32)}\n`)
-    const relayAddress = new RegExp(`/ip4/${address}/tcp/443/tls/ws/p2p/\\w+(?=\\s)`)
+    const relayAddress = new RegExp(`/ip4/${address}/tcp/443/tls/ws/secret/\\w+/p2p/\\w+(?=\\s)`)
     const relay = startInBackground('skein relay --psk swarm.key --listen /ip4/0.0.0.0/tcp/443/tls/ws')
     const [through] = relayAddress.exec(await relay.shows(relayAddress)) ?? []
     const network = `--psk swarm.key --upnp --relay ${through} --listen /ip4/0.0.0.0/tcp/8443/tls/ws`
