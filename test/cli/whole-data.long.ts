@@ -35,8 +35,8 @@ describe('A dataset', () => {
 
   it('with a conversation beyond the context gets the same account from data and up', async () => {
     write({ 'longer.jsonl': withLong(8_400) })
-    assert.equal((await up('narrow', '--corpus', place.text(), '--set', 'run.model.context=48')).code, 0)
-    for (const [context, ...from] of [['96'], ['48', '--from', 'narrow']]) {
+    assert.equal((await up('narrow', '--corpus', place.text(), '--set', 'run.model.context=128')).code, 0)
+    for (const [context, ...from] of [['96'], ['128', '--from', 'narrow']]) {
       const told = [
         await place.run('data', 'longer.jsonl', ...from),
         await up(`cut-${context}`, '--corpus', 'longer.jsonl', ...from),
