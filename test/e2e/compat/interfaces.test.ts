@@ -1,11 +1,17 @@
-// Programs that were written for an earlier release must keep working, so public interfaces only ever grow.
+// A program that follows the manual keeps working, unless the changelog says what to change in it.
 
 import assert from 'node:assert/strict'
 import { packageVersion } from '../../../src/base/node/program-version.js'
 import { PROTOCOL_VERSION } from '../../../src/protocol/wire/envelope.js'
 import { PageServer, routes } from '../../../src/views/web/server.js'
 import { pages, textOf } from '../docs/pages.js'
-import { brokenPromises, currentInterfaces, storedInterfaces } from './interfaces.js'
+import {
+  brokenPromises,
+  currentInterfaces,
+  storedInterfaces,
+  unannounced,
+  upgradeSteps,
+} from './interfaces.js'
 
 describe('The public interfaces', () => {
   const stored = new Set(storedInterfaces())
@@ -14,12 +20,19 @@ describe('The public interfaces', () => {
     current = await currentInterfaces()
   })
 
-  it('keep every promise in the stored list', () => {
+  it('keep every promise in the stored list, or have an upgrade step', () => {
     assert.deepEqual(
-      brokenPromises(stored, current),
+      unannounced(brokenPromises(stored, current), upgradeSteps()),
       [],
-      'programs rely on these: keep them beside any new ones',
+      'programs rely on these: keep them, or name them in an upgrade step in CHANGELOG.md and run `npm run interfaces`',
     )
+  })
+
+  it('may lose what an upgrade step names, with everything below it', () => {
+    const named = ['key run.old', 'key run.old.rate takes number', 'flag skein up --engine takes "gone"']
+    const others = ['key run.older', 'key run.seed takes string', 'flag skein up --engine takes "cpu"']
+    const steps = 'Delete `run.old`, whose seed is unused. The engine `gone` is now called cpu.'
+    assert.deepEqual(unannounced([...named, ...others], steps), others)
   })
 
   it('may narrow the type of an output, but neither change nor widen it', () => {

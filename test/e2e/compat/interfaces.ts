@@ -1,4 +1,4 @@
-// Lists what users' programs can rely on, one promise per line. `nothing` means that a value is left out.
+// Lists what the manual lets programs rely on, one promise per line. `nothing` means that a value is left out.
 //
 //   flag skein up --int8                      the name exists
 //   flag skein up --int8 takes "off"          an input accepts this value or type, and may accept others
@@ -12,11 +12,11 @@ import { exitCodes } from '../../../src/base/user-error.js'
 import { unseenSwarm } from '../../../src/views/state/swarm-state.js'
 import { metricsOf } from '../../../src/views/web/metrics.js'
 import { routes } from '../../../src/views/web/server.js'
-import { textOf } from '../docs/pages.js'
+import { quotedIn, textOf } from '../docs/pages.js'
 import { commandLineInterfaces } from './listing/command-line.js'
 import { keyInterfaces } from './listing/keys.js'
 import { pythonInterfaces } from './listing/python.js'
-import { captures } from './listing/sources.js'
+import { captures, manual } from './listing/sources.js'
 import { typedInterfaces } from './listing/types.js'
 import { variableInterfaces } from './listing/variables.js'
 
@@ -27,6 +27,7 @@ export const storedInterfaces = (): string[] =>
 
 export async function currentInterfaces(): Promise<Set<string>> {
   const metrics = await metricsOf(unseenSwarm).text()
+  const { scripts } = JSON.parse(textOf('package.json'))
   return new Set([
     ...(await commandLineInterfaces(storedInterfaces())),
     ...typedInterfaces(),
@@ -37,7 +38,9 @@ export async function currentInterfaces(): Promise<Set<string>> {
     ...captures(metrics, /^# TYPE (skein_\w+)/gm).map((name) => `metric ${name}`),
     ...captures(metrics, /^# TYPE (skein_.*)/gm).map((typed) => `metric ${typed.replace(' ', ' gives ')}`),
     ...Object.entries(exitCodes).map(([kind, code]) => `exit ${code} ${kind}`),
-    ...Object.keys(JSON.parse(textOf('package.json')).scripts).map((name) => `script ${name}`),
+    ...captures(manual, /\bnpm (?:run )?([\w:]+)/g)
+      .filter((name) => name in scripts)
+      .map((name) => `script ${name}`),
   ])
 }
 
@@ -48,6 +51,22 @@ export function brokenPromises(stored: Iterable<string>, current: ReadonlySet<st
     const [name, promised] = nameAndTypes(line)
     return !current.has(line) && !outputs.get(name)?.every((type) => promised.includes(type))
   })
+}
+
+/** The newest section of the changelog. */
+export const upgradeSteps = (): string => textOf('CHANGELOG.md').split(/^## /m)[1]
+
+/** The broken promises whose name is in no code span of the upgrade steps. A name stands for everything below it too. */
+export function unannounced(broken: readonly string[], steps: string): string[] {
+  const quoted = new Set(quotedIn(steps).flatMap((span) => span.match(/[\w-]+/g) ?? []))
+  const subjectOf = (line: string) => line.replace(/^\w+ | (takes|gives|defaults to|can be) .*/g, '')
+  const isNamed = (text: string) => quoted.has(text.match(/[\w-]+/g)!.at(-1)!)
+  const announced = broken.map(subjectOf).filter(isNamed)
+  const isBelow = (line: string, name: string) =>
+    [' ', '.', '('].some((mark) => `${subjectOf(line)} `.startsWith(name + mark))
+  return broken.filter(
+    (line) => !(line.endsWith('"') && isNamed(line)) && !announced.some((name) => isBelow(line, name)),
+  )
 }
 
 function nameAndTypes(line: string): [name: string, types: string[]] {

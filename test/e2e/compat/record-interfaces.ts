@@ -1,7 +1,15 @@
-// `npm run interfaces`: adds new lines to the stored list of public interfaces. It never removes one.
+// `npm run interfaces`: rewrites the stored list of public interfaces. A line stays until the changelog announces its end.
 
 import { writeFileSync } from 'node:fs'
-import { currentInterfaces, storedInterfaces, storedList } from './interfaces.js'
+import {
+  brokenPromises,
+  currentInterfaces,
+  storedInterfaces,
+  storedList,
+  unannounced,
+  upgradeSteps,
+} from './interfaces.js'
 
-const all = new Set([...storedInterfaces(), ...(await currentInterfaces())])
-writeFileSync(storedList, `${[...all].sort().join('\n')}\n`)
+const current = await currentInterfaces()
+const owed = unannounced(brokenPromises(storedInterfaces(), current), upgradeSteps())
+writeFileSync(storedList, `${[...current, ...owed].sort().join('\n')}\n`)

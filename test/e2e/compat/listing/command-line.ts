@@ -1,13 +1,10 @@
-// Lists the commands, and their flags and arguments with choices and defaults.
+// Lists the commands that the help shows, and their flags and arguments with choices and defaults.
 
 import { PassThrough } from 'node:stream'
 import type { Argument, Command, Option } from 'commander'
 import { UserError } from '../../../../src/base/user-error.js'
 import { Io } from '../../../../src/cli/io.js'
 import { buildProgram } from '../../../../src/cli/program.js'
-
-/** Its default depends on the number of cores. */
-const machineDependent = 'flag skein bench engine --threads'
 
 /** @param stored the stored list, whose choices are tried even if the help no longer mentions them */
 export async function commandLineInterfaces(stored: readonly string[]): Promise<string[]> {
@@ -17,7 +14,7 @@ export async function commandLineInterfaces(stored: readonly string[]): Promise<
   const released = stored.map((line) => /^(.*) takes "(.*)"$/.exec(line)).filter((match) => match !== null)
   const valuesOf = (name: string, input: Option | Argument): string[] => {
     const known = released.filter(([, owner]) => owner === name).map(([, , choice]) => choice)
-    const usual = name === machineDependent ? undefined : defaultOf(input)
+    const usual = defaultOf(input)
     return [
       ...choicesOf(input, known).map((choice) => `${name} takes "${choice}"`),
       ...(usual === undefined ? [] : [`${name} defaults to ${usual}`]),
@@ -26,6 +23,7 @@ export async function commandLineInterfaces(stored: readonly string[]): Promise<
   const list = (command: Command, words: string): string[] => [
     `command ${words}`,
     ...command.options.flatMap((option) => {
+      if (option.hidden) return []
       const name = `flag ${words} ${option.long}`
       return [
         name,
@@ -38,7 +36,11 @@ export async function commandLineInterfaces(stored: readonly string[]): Promise<
       const name = `argument ${words} ${i + 1}`
       return [name, ...(argument.required ? [] : [`${name} takes nothing`]), ...valuesOf(name, argument)]
     }),
-    ...command.commands.flatMap((sub) => list(sub, `${words} ${sub.name()}`)),
+    ...command
+      .createHelp()
+      .visibleCommands(command)
+      .filter((sub) => !['help', 'bench'].includes(sub.name()))
+      .flatMap((sub) => list(sub, `${words} ${sub.name()}`)),
   ]
   return list(await buildProgram([], context, () => {}), 'skein')
 }

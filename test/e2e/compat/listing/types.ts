@@ -17,7 +17,7 @@ const input = /^export (\w+Request|\w+Options|SwarmDescription|TensorSpec)\b/
 
 export function typedInterfaces(): string[] {
   const [index] = files('src/index.ts')
-  const commands = files('src/cli/{commands,bench}/*.ts').filter((path) =>
+  const commands = files('src/cli/commands/*.ts').filter((path) =>
     /\.option\(\s*'--json'|jsonOption\(/.test(readFileSync(path, 'utf8')),
   )
   const program = programOf([index, ...commands])
@@ -78,7 +78,7 @@ function programOf(roots: readonly string[]): ts.Program {
 function printedValues(node: ts.Node, found: ts.Expression[] = []): ts.Expression[] {
   if (
     ts.isCallExpression(node) &&
-    ['JSON.stringify', 'safeJson', 'print', 'printResult'].includes(node.expression.getText())
+    ['JSON.stringify', 'safeJson', 'print'].includes(node.expression.getText())
   )
     found.push(node.arguments[0])
   node.forEachChild((child) => void printedValues(child, found))
