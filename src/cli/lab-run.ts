@@ -32,7 +32,7 @@ export interface LabRunContext {
 export type OnRunProgress = (run: Run, share: number) => void
 
 /** Every version leaves large vectors behind: collecting a few hundred MB at once is faster than little by little. */
-export const trialFlags = ['--initial-heap-size=256']
+const trialFlags = ['--initial-heap-size=256']
 
 /** Carries out each run as a real swarm, in processes of its own. */
 export function realRuns(context: CommandContext, means: LabRunContext, moved: OnRunProgress): ExecuteRun {

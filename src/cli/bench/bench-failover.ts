@@ -14,7 +14,7 @@ import type { Column } from '../../views/terminal/table.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { wholeNumber } from '../options/run-options.js'
 import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
-import { BenchSwarm, benchPeers, fiveVoters } from './bench-swarm.js'
+import { BenchSwarm, benchPeers } from './bench-swarm.js'
 import { checkFile, jsonOption, left, type OutputOptions, printResult, resultTable, right } from './runner.js'
 
 interface BenchFailoverOptions extends OutputOptions {
@@ -24,17 +24,6 @@ interface BenchFailoverOptions extends OutputOptions {
 interface FailoverResult extends BenchResult<FailoverRow> {
   readonly summary: FailoverSummary
 }
-
-/** Rounds take one to two seconds, mostly asleep, so that the processes do not compete for the processor. */
-export const failoverSwarm = fiveVoters(
-  {
-    outer: { bufferSize: benchPeers.length, momentum: 0.5 },
-    localSteps: 60,
-    checkpoints: { everyVersions: 50 },
-    validation: { everyVersions: 1000 },
-  },
-  10,
-)
 
 /** A swarm that takes longer to start, or to recover from a kill, counts as failed. */
 const recoveryTimeoutMs = 120_000
@@ -95,7 +84,6 @@ async function measure(
   })
   const bench: BenchSwarm = new BenchSwarm({
     script,
-    file: failoverSwarm,
     record: (record) => kills.heard(record),
     note: say,
   })

@@ -1,4 +1,4 @@
-// Runs a swarm of real processes in a temporary folder, for a bench to observe.
+// Runs the swarm of `skein bench failover` as real processes, in a temporary folder.
 import { mkdtempSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -20,30 +20,28 @@ import { Supervisor, type SwarmEnd } from '../supervisor/supervisor.js'
 /** The peers of the swarm. All of them are voters. */
 export const benchPeers = ['anser', 'branta', 'cygnus', 'fulmar', 'petrel'] as const
 
-/**
- * A swarm file, without `name`, for five voters in two clusters.
- *
- * @param run further settings of the run
- * @param slowdown of every peer; the higher it is, the less the peers compete for the processor
- */
-export const fiveVoters = (run: object, slowdown: number) => ({
+/** Rounds take one to two seconds, mostly asleep, so that the processes do not compete for the processor. */
+export const failoverSwarm = {
+  name: 'bench',
   run: {
     model: { preset: 'nano' },
     recipe: 'off',
     inner: { batch: 2 },
+    outer: { bufferSize: benchPeers.length, momentum: 0.5 },
+    localSteps: 60,
     startPeers: benchPeers.length,
     replicas: benchPeers.length,
     stop: { versions: 1_000_000 },
-    ...run,
+    checkpoints: { everyVersions: 50 },
+    validation: { everyVersions: 1000 },
   },
   clusters: [{ name: 'north' }, { name: 'south' }],
-  peers: benchPeers.map((name, at) => ({ name, cluster: at < 3 ? 'north' : 'south', slowdown })),
-})
+  peers: benchPeers.map((name, at) => ({ name, cluster: at < 3 ? 'north' : 'south', slowdown: 10 })),
+}
 
 export interface BenchSwarmOptions {
   /** Path of the skein command, which the peers run. */
   readonly script: string
-  readonly file: ReturnType<typeof fiveVoters>
   readonly record: (record: EventRecord) => void
   readonly note: (text: string) => void
 }
@@ -52,9 +50,9 @@ export class BenchSwarm {
   readonly supervisor: Supervisor
   readonly #folder = mkdtempSync(join(tmpdir(), 'skein-bench-'))
 
-  constructor({ script, file, record, note }: BenchSwarmOptions) {
+  constructor({ script, record, note }: BenchSwarmOptions) {
     // JSON is YAML.
-    const swarm = parseSwarmFile(JSON.stringify({ name: 'bench', ...file }), 'bench.yaml')
+    const swarm = parseSwarmFile(JSON.stringify(failoverSwarm), 'bench.yaml')
     const options = {
       ...addNetworkOptions(addRunOptions(new Command()), '').opts<RunOptions>(),
       engine: 'onnx-cpu',

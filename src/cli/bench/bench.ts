@@ -5,13 +5,10 @@ import type { CommandContext, ExitCode } from '../context.js'
 import { addBenchEngine } from './bench-engine.js'
 import { addBenchFailover } from './bench-failover.js'
 import { addBenchFinetune } from './bench-finetune.js'
-import { addBenchIdle } from './bench-idle.js'
 import { addBenchInt8 } from './bench-int8.js'
-import { addBenchLab } from './bench-lab.js'
 import { addBenchNetwork } from './bench-network.js'
 import { addBenchPeers } from './bench-peers.js'
 import { addBenchPlan } from './bench-plan.js'
-import { addBenchCodec, addBenchOuter } from './vector-bench.js'
 
 /** Adds the command, with a subcommand for each bench. */
 export function addBench(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
@@ -23,12 +20,8 @@ export function addBench(program: Command, context: CommandContext, exit: (code:
     )
     .addHelpText('after', '\nExample:\n  skein bench engine --size a,b --threads 1,2')
   addBenchEngine(bench, context, exit)
-  addBenchOuter(bench, context)
-  addBenchCodec(bench, context)
   addBenchFailover(bench, context, exit)
-  addBenchIdle(bench, context, exit)
   addBenchNetwork(bench, context)
-  addBenchLab(bench, context, exit)
   addBenchPlan(bench, context, exit)
   addBenchPeers(bench, context, exit)
   addBenchFinetune(bench, context, exit)

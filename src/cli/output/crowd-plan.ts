@@ -9,7 +9,7 @@ export const crowdAssumptions = [
   'calculated, not simulated: no failures, latency or disk, and all workers end their rounds together',
   'every peer has the slowest link in the file, or inside a cluster the slowest one there; without one, transfers take no time',
   `workers pass the new model on to each other, and the last one has it after ${hops} transfers`,
-  `an outer step takes ${outerNanoseconds} ns per parameter; \`skein bench outer\` measures yours`,
+  `an outer step takes ${outerNanoseconds} ns per parameter`,
   'the effect of rounds this long, or of this many workers, on the loss has not been measured',
 ] as const
 

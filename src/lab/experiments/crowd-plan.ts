@@ -19,7 +19,7 @@ import { architectureOf, type DataShape } from '../../training/model/kinds.js'
 import { allowsTeams, clusterSizes, type Layout, teamsIn } from './layouts.js'
 import { busy, codecs, type Memory, memoryOf } from './requirements.js'
 
-/** Decoding, outer step and digests, per parameter: `skein bench outer` gives 372 ms for 31M on 2 cores. */
+/** Decoding, outer step and digests, per parameter: 372 ms were measured for 31M on 2 cores. */
 export const outerNanoseconds = 12
 /** Assumed for the downlink, on which workers pass the model on to each other. */
 export const hops = 4
