@@ -1,11 +1,10 @@
 // Decodes and validates everything that arrives, then passes it to the handlers. Invalid data is dropped and
 // counts against its sender.
-import type { Connection } from '@libp2p/interface'
 import type { Hash, PeerId, RunId } from '../base/ids.js'
 import { type Channel, type Message, mainChannel } from '../protocol/core/messages.js'
 import type { MeshHandlers } from '../protocol/ports/mesh.js'
 import { CONTROL_CAP_BYTES } from '../protocol/wire/codec.js'
-import { ForeignMessage, open, openOn, seal } from '../protocol/wire/envelope.js'
+import { ForeignMessage, open, openOn } from '../protocol/wire/envelope.js'
 import { FRAME_CAP_BYTES, type GradientFrame, gradientFrameSchema } from '../protocol/wire/frames.js'
 import { messageSchema } from '../protocol/wire/schemas.js'
 import type { Gater } from './admission/connection-gater.js'
@@ -33,7 +32,6 @@ export interface GossipFrame {
 
 export class InboundMessages {
   readonly #assembler: Assembler
-  readonly #toldVersion = new WeakSet<Connection>()
 
   constructor(
     private readonly handlers: MeshHandlers,
@@ -41,7 +39,6 @@ export class InboundMessages {
     private readonly scores: Scores,
     private readonly run: CurrentRun,
     private readonly connections: Connections,
-    private readonly reply: (peer: PeerId, bytes: Uint8Array) => void,
   ) {
     this.#assembler = new Assembler(handlers.fits)
     this.#assembler.on('complete', handlers.contribution)
@@ -71,21 +68,12 @@ export class InboundMessages {
         // Reported once, as the peer keeps sending.
         if (!this.gater.isForeign(from)) this.handlers.refused(from, 'control message', error.reason)
         this.gater.setForeign(from, error.reason)
-        if (error.isOlderVersion) this.#tellVersion(from, id)
       } else {
         this.penalize(from, 'control message', error)
       }
       return
     }
     this.handlers.message(from, opened.message, opened.channel)
-  }
-
-  /** Releases up to protocol 15 report a mismatch only when they get a message, so they are sent an empty one. */
-  #tellVersion(peer: PeerId, run: RunId): void {
-    const [connection] = this.connections.to(peer)
-    if (connection === undefined || this.#toldVersion.has(connection)) return
-    this.#toldVersion.add(connection)
-    this.reply(peer, seal(run, null))
   }
 
   /** Decodes gossip on a gradients topic; null if it must be dropped. */

@@ -90,14 +90,7 @@ export class Network {
     const connectionTo = (peer: PeerId) => this.peerManager.connectedPeers.connectionTo(peer)
     this.self = identityOf(options.privateKey)
     this.#connections = new Connections(() => this.#node, options.log)
-    this.inbound = new InboundMessages(
-      handlers,
-      this.#gater,
-      scores,
-      run,
-      this.#connections,
-      (peer, bytes) => void this.control.send(peer, bytes),
-    )
+    this.inbound = new InboundMessages(handlers, this.#gater, scores, run, this.#connections)
     this.flow = new Flow({
       links: options.links,
       sharedLine: options.sharedLine,

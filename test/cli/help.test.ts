@@ -37,7 +37,7 @@ describe('The command line', () => {
       assert.equal(code, 0)
       assert.match(stdout, new RegExp(`Usage: skein ${command} `))
       assert.match(stdout, /Examples?:\n {2}skein /)
-      assert.doesNotMatch(stdout, /report-to-parent|default: (\[\]|false|\d{4})/)
+      assert.doesNotMatch(stdout, /in-lab|default: (\[\]|false|\d{4})/)
     })
 
   it('fits -h of every command in 50 lines of 80 columns, and names the command that shows all', async () => {

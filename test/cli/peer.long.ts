@@ -4,7 +4,13 @@ import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { Command } from 'commander'
 import { runId } from '../../src/base/ids.js'
+import { PEER_PROCESS } from '../../src/cli/context.js'
+import { encodePlan, joiningPeer } from '../../src/cli/launch/peer-plan.js'
+import { addNetworkOptions } from '../../src/cli/options/network-options.js'
+import { addRunOptions, type RunOptions } from '../../src/cli/options/run-options.js'
+import { readTargets } from '../../src/cli/options/targets.js'
 import type { ChildMessage } from '../../src/cli/supervisor/child-channel.js'
 import { readChildMessage } from '../../src/cli/supervisor/child-process.js'
 import { writeTicket } from '../../src/protocol/wire/ticket.js'
@@ -172,13 +178,23 @@ describe('A peer on the command line', () => {
 describe('A forked peer', () => {
   const place = new Workplace()
   after(() => place.remove())
-  const args = () => ['peer', place.swarm(['one']), '--name', 'one', '--out', 'here', '--report-to-parent']
-  const forked = (fake: string) =>
-    fork(withFakes, args(), {
+  const peer = {
+    ...joiningPeer(
+      { ...addNetworkOptions(addRunOptions(new Command()), '').opts<RunOptions>(), role: 'replica' },
+      readTargets([]),
+    ),
+    name: 'one',
+    folder: 'here',
+  }
+  const forked = (fake: string) => {
+    const child = fork(withFakes, [PEER_PROCESS], {
       cwd: place.folder,
       env: { ...process.env, FAKE: fake },
-      stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+      stdio: ['pipe', 'pipe', 'pipe', 'ipc'],
     })
+    child.stdin?.end(encodePlan({ kind: 'child', peer }))
+    return child
+  }
 
   it('sends records, its outcome and the reason to its parent, and prints nothing', async () => {
     for (const [fake, expected] of [

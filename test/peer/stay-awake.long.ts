@@ -72,7 +72,7 @@ describe('A machine that trains', () => {
   })
 
   it('may sleep again once its peer is killed', async () => {
-    const peer = skein('peer', 'solo', '--name', 'wren', '--only-bootstrap', '--for', '2m')
+    const peer = skein('peer', 'solo', '--name', 'wren', '--for', '2m')
     const ended = peer.ended.then(({ stderr }) => assert.fail(stderr))
     const [inhibitor] = await Promise.race([Promise.all([connected(), peer.shows('abacus')]), ended])
     const wasAwake = !inhibitor.closed

@@ -7,18 +7,7 @@ const picomatch = require('picomatch')
 const { modes, mochaOptions } = require('./modes.cjs')
 const { jobs, suites, quick, benchmarks } = require('./suites.cjs')
 
-/** Names that released versions accepted, and that are not words of a path. */
-const aliases = {
-  slow: ['real'],
-  'slow-simulated': ['simulated'],
-  agreement: ['reference'],
-  'agreement-rest': ['reference'],
-  'llama.cpp': ['gguf-adapters'],
-  coverage: ['quick', 'real', 'protocol', 'lab'],
-}
-
 function hasName(name, suite, file) {
-  if (Object.hasOwn(aliases, name)) return aliases[name].some((other) => hasName(other, suite, file))
   if (Object.hasOwn(jobs, name)) return suite.job === name
   if (Object.hasOwn(modes, name)) return suite.mode === name && suite !== benchmarks
   if (name === 'benchmarks') return suite === benchmarks

@@ -18,7 +18,6 @@ import {
   mergeResults,
   type PeersResult,
   peersResultSchema,
-  withFinalLosses,
 } from '../../lab/bench/peers/peers-row.js'
 import type { PeersWatcher } from '../../lab/bench/peers/turns.js'
 import { usualMode, writeFileAtomically } from '../../peer/store/atomic.js'
@@ -134,10 +133,7 @@ async function benchContestants(
   await checkFile(picture, '--picture')
   if (into !== undefined && !existsSync(into)) await checkFile(into, '--into')
   const remedy = 'choose a document that `skein bench peers --json` printed, or a new file'
-  const earlier =
-    into !== undefined && existsSync(into)
-      ? withFinalLosses(readResult(into, peersResultSchema, remedy))
-      : null
+  const earlier = into !== undefined && existsSync(into) ? readResult(into, peersResultSchema, remedy) : null
   const show = async (result: PeersResult) => {
     if (into !== undefined && result !== earlier)
       await writeFileAtomically(into, [Buffer.from(`${JSON.stringify(result, null, 2)}\n`)], usualMode)
@@ -190,18 +186,14 @@ function requireSameJob(
 ): void {
   const refuse = (how: string, remedy: string) =>
     new UserError('usage', `${path} was measured ${how}`, remedy)
-  const outdated = refuse(
-    'by an earlier version, with other settings',
-    'choose a new file; --rounds 0 still shows this one',
-  )
-  if (earlier.job === undefined) throw outdated
   if (earlier.job !== jobText(corpus, stretch))
     throw refuse(`on ${clean(earlier.job)}`, 'give the same --corpus and --stretch, or choose a new file')
   if (earlier.loss !== loss)
     throw refuse(`with a target loss of ${earlier.loss}`, `add --loss ${earlier.loss}, or choose a new file`)
   for (const name of contestantNames) {
     const settings = describeSettings(contestantSettings[name], stretch)
-    if ((earlier.settings[name] ?? settings) !== settings) throw outdated
+    if ((earlier.settings[name] ?? settings) !== settings)
+      throw refuse(`with other settings for ${name}`, 'choose a new file; --rounds 0 still shows this one')
   }
 }
 

@@ -11,8 +11,8 @@ import type { PeerConfig, SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { resumeCommand } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { folderFor, type LaunchOptions, planLaunch } from '../launch/launch-plan.js'
-import { listedPeer, localPeer } from '../launch/peer-plan.js'
-import { runAndShow, runForParent } from '../launch/peer-run.js'
+import { listedPeer } from '../launch/peer-plan.js'
+import { runAndShow } from '../launch/peer-run.js'
 import { copyBeside, saveOptions } from '../launch/saved-options.js'
 import { fromOption } from '../options/from-option.js'
 import {
@@ -22,22 +22,13 @@ import {
   SWARM_FILE_LISTEN_DEFAULT,
 } from '../options/network-options.js'
 import { addRowOption } from '../options/row-option.js'
-import {
-  addBootstrap,
-  addDeadlineOptions,
-  addRunOptions,
-  addTicket,
-  collect,
-} from '../options/run-options.js'
+import { addBootstrap, addDeadlineOptions, addRunOptions, addTicket } from '../options/run-options.js'
 import { readTargets } from '../options/targets.js'
 import { emulationNote } from '../output/emulation-note.js'
 import { relayFor } from './relay.js'
 
 interface PeerCommandOptions extends LaunchOptions, RoleOptions {
   readonly name: string
-  readonly reportToParent: boolean
-  readonly localPeers?: number
-  readonly onlyBootstrap: boolean
 }
 
 export function addPeer(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
@@ -61,14 +52,6 @@ export function addPeer(program: Command, context: CommandContext, exit: (code: 
       SWARM_FILE_LISTEN_DEFAULT,
     ),
   )
-  // Released versions of `up` started their peers with these flags, so programs that do the same may pass them.
-  for (const option of [
-    command.createOption('--report-to-parent').default(false),
-    command.createOption('--local-peers <n>').argParser(Number),
-    command.createOption('--only-bootstrap').default(false),
-    command.createOption('--typed-stop <key=value>').argParser(collect).default([]),
-  ])
-    command.addOption(option.hideHelp())
   command.addHelpText(
     'after',
     `
@@ -90,7 +73,7 @@ async function peer(context: CommandContext, command: Command, named?: string): 
   const plan = await planLaunch(command, named, context.io)
   const { file, swarm, source } = plan
   const options = plan.options as PeerCommandOptions
-  const { name, role, localPeers, bootstrap = [], ticket = [] } = options
+  const { name, role, bootstrap = [], ticket = [] } = options
   const own = ownEntry(swarm, name, file)
   if (role === 'relay') {
     const { addresses } = readTargets([swarm.bootstrap, bootstrap, ticket].flat())
@@ -102,13 +85,9 @@ async function peer(context: CommandContext, command: Command, named?: string): 
   }
   const peer: PeerOptions = {
     ...listedPeer(plan, own),
-    ...(options.reportToParent && { mdns: localPeer(plan, name, [name]).mdns }),
-    ...(options.onlyBootstrap && { bootstrap: readTargets(bootstrap).addresses, announce: [], mdns: false }),
-    folder: plan.folder ?? (options.reportToParent && out ? out : folderFor(swarm, options, context.io)),
-    localPeers,
+    folder: plan.folder ?? folderFor(swarm, options, context.io),
     role,
   }
-  if (options.reportToParent) return runForParent(context, async () => peer)
   if (!options.json && !resume) context.io.stderr.write(emulationNote(swarm, name))
   const { folder, founder } = peer
   const { given } = peerPaths(folder, name)

@@ -37,16 +37,10 @@ export function addStatus(program: Command, context: CommandContext, exit: (code
       const later = laterRun(place)
       const hint = later === null ? [] : [`a later run of this name is in ${later}`]
       const text = () => [...statusLines(overview, io.stdout.columns ?? 100), ...hint].join('\n')
-      io.stdout.write(`${json ? JSON.stringify(documentOf(overview), null, 2) : text()}\n`)
+      io.stdout.write(`${json ? JSON.stringify(overview, null, 2) : text()}\n`)
       exit(0)
     })
 }
-
-/** The JSON output. It repeats the gateways as `heads`, which older scripts expect. */
-const documentOf = (overview: Overview) => ({
-  ...overview,
-  heads: overview.gateways.map(({ cluster, gateway: head, by }) => ({ cluster, head, by })),
-})
 
 async function overviewAt({ io }: CommandContext, place: string, key: string | undefined): Promise<Overview> {
   const now = () => new Date()

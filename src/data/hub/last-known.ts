@@ -1,5 +1,5 @@
 // Remembers the commit that each branch or tag last had, to go on with it while the hub cannot be asked.
-import { readdir, readFile, stat } from 'node:fs/promises'
+import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { writeToCache } from './cache.js'
 import { type HubEndpoint, HubUnreachable } from './endpoint.js'
@@ -10,11 +10,8 @@ import { isCommit, type Repository } from './reference.js'
 export const listingOf = ({ name }: Repository, commit: string, { cache }: HubEndpoint): string =>
   join(cache, 'commits', `${name.replace('/', '--')}-${commit}.json`)
 
-const refsOf = (repository: Repository, { cache }: HubEndpoint): string =>
-  huggingFaceFolder(join(cache, 'refs'), repository)
-
-const refOf = (repository: Repository, place: HubEndpoint): string =>
-  join(refsOf(repository, place), encodeURIComponent(repository.revision ?? 'main'))
+const refOf = (repository: Repository, { cache }: HubEndpoint): string =>
+  join(huggingFaceFolder(join(cache, 'refs'), repository), encodeURIComponent(repository.revision ?? 'main'))
 
 /**
  * Asks the hub; if there is no answer, uses what this machine has of the last known commit, with a warning.
@@ -57,18 +54,7 @@ async function knownCommits(repository: Repository, place: HubEndpoint): Promise
   )
   const refs = await latestFirst([refOf(repository, place), theirs])
   const commits = await Promise.all(refs.map((path) => readFile(path, 'utf8').catch(() => '')))
-  return [...commits.map((text) => text.trim()), ...(await unnamedCommits(repository, place))].filter(
-    isCommit,
-  )
-}
-
-/** The commits that earlier versions of skein cached without their branch names, the latest first. */
-async function unnamedCommits(repository: Repository, place: HubEndpoint): Promise<readonly string[]> {
-  const namesIn = (folder: string) => readdir(folder).catch((): string[] => [])
-  if (repository.revision !== null || (await namesIn(refsOf(repository, place))).length > 0) return []
-  const commitIn = (path: string) => path.slice(-'.json'.length - 40, -'.json'.length)
-  const commits = new Set((await namesIn(join(place.cache, 'commits'))).map(commitIn))
-  return (await latestFirst([...commits].map((commit) => listingOf(repository, commit, place)))).map(commitIn)
+  return commits.map((text) => text.trim()).filter(isCommit)
 }
 
 /** Sorts paths by modification time, the latest first, and drops those that do not exist. */

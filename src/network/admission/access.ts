@@ -7,10 +7,7 @@ import { DIAL_BACK_PROTOCOL } from '../reach/dial-back.js'
 
 /** Asks to join. */
 export const ADMISSION_PROTOCOL = '/skein/door/2'
-/**
- * The same handshake for a visitor. Peers up to protocol version 18 ask to join with it, so they learn that they have to
- * upgrade without using up their ticket.
- */
+/** The same handshake for a visitor. */
 export const VISIT_PROTOCOL = '/skein/door/1'
 
 const IDENTIFY_AND_PING = ['/ipfs/id/1.0.0', '/ipfs/ping/1.0.0']

@@ -154,11 +154,10 @@ export class AdmissionControl {
     const { policy, meter, self } = this.parts
     const to = idOf(connection)
     const signal = AbortSignal.timeout(TIMEOUT_MS)
-    // An older release knows only the second, and its version can be found out only after the handshake.
-    const protocols = policy.isVisitor ? [VISIT_PROTOCOL] : [ADMISSION_PROTOCOL, VISIT_PROTOCOL]
+    const protocol = policy.isVisitor ? VISIT_PROTOCOL : ADMISSION_PROTOCOL
     let stream: Stream
     try {
-      stream = await connection.newStream(protocols, { signal, runOnLimitedConnection: true })
+      stream = await connection.newStream(protocol, { signal, runOnLimitedConnection: true })
     } catch (error) {
       // A peer without this protocol is in a run that is open to everyone, so not in this one. A relay may be
       // in no run at all.

@@ -71,17 +71,13 @@ export class DialBack {
  *
  * @param own this peer's addresses, which provide the ports
  */
-export async function requestDialBack(
+export function requestDialBack(
   connection: Connection,
   own: readonly string[],
   meter: Meter,
 ): Promise<DialBackResult> {
   const announced = own.filter((address) => !address.includes('/p2p-circuit')).slice(0, MAX_ADDRESSES)
-  const answer = await request(connection, DIAL_BACK_PROTOCOL, announced, calledBackSchema, meter)
-  // Earlier versions answer so if they happen to be dialing this peer through a relay as well.
-  if (answer.at !== null && /\/(p2p-circuit|webrtc)(\/|$)/.test(answer.at))
-    throw new Error('it did not dial any of the ports')
-  return answer
+  return request(connection, DIAL_BACK_PROTOCOL, announced, calledBackSchema, meter)
 }
 
 /**

@@ -28,10 +28,7 @@ export function versionRefusal(theirs: number, own = PROTOCOL_VERSION): string {
 /** A valid message for another run or protocol version. */
 export class ForeignMessage extends Error {
   override readonly name = 'ForeignMessage'
-  constructor(
-    readonly reason: string,
-    readonly isOlderVersion = false,
-  ) {
+  constructor(readonly reason: string) {
     super(reason)
   }
 }
@@ -73,8 +70,7 @@ export function openOn<T>(
   capBytes: number,
 ): { readonly message: T; readonly channel: Channel } {
   const envelope = decode(bytes, envelopeSchema, capBytes)
-  if (envelope.skein !== PROTOCOL_VERSION)
-    throw new ForeignMessage(versionRefusal(envelope.skein), envelope.skein < PROTOCOL_VERSION)
+  if (envelope.skein !== PROTOCOL_VERSION) throw new ForeignMessage(versionRefusal(envelope.skein))
   if (envelope.run !== run) throw new ForeignMessage(`run ${envelope.run}, ours is ${run}`)
   const checked = schema.safeParse(envelope.message)
   if (!checked.success) {

@@ -37,7 +37,9 @@ describe('skein bench failover', () => {
     })
 
   it('has stored results with no lost contributions and no mismatched digests', () => {
-    const { rows, summary } = failoverResultSchema.parse(JSON.parse(readFileSync('test/lab/bench/results/failover.json', 'utf8')))
+    const { rows, summary } = failoverResultSchema.parse(
+      JSON.parse(readFileSync('test/lab/bench/results/failover.json', 'utf8')),
+    )
     assert.ok(rows.length >= 20)
     assert.deepEqual([summary.lost, summary.unequal, summary.brokenPromises], [0, 0, []])
   })

@@ -126,17 +126,9 @@ describe('skein bench peers', () => {
     )
   })
 
-  it('still shows a result from before there were lines', async () => {
-    const { line, curve, load, ...old } = row('skein', 1)
-    const path = join(place.folder, 'old.json')
-    writeFileSync(path, JSON.stringify({ ...report([]), job: undefined, rows: [old] }))
-    const { stdout } = await answer(['bench', 'peers', '--rounds', '0', '--into', path])
-    assert.match(stdout, /^no limit +skein +60 s/m)
-  })
-
-  it('still counts a stored round that has its final loss only in the text of its failure', async () => {
+  it('counts a stored round that fell short of the loss', async () => {
     const path = join(place.folder, 'short.json')
-    const short = row('skein', 2, { failure: 'exited; its loss was 1.013', seconds: null, bytes: null })
+    const short = row('skein', 2, { failure: 'exited', finalLoss: 1.013, seconds: null, bytes: null })
     writeFileSync(path, JSON.stringify(report([row('skein', 1), short, { ...short, round: 3 }])))
     const { stdout } = await answer(['bench', 'peers', '--rounds', '0', '--into', path])
     assert.match(stdout, /^no limit +skein +never \(60 s to never\)/m)
@@ -201,7 +193,7 @@ describe('skein bench peers', () => {
       'adding rounds to those with other settings',
       ['--loss', '1', '--into', 'peers.json'],
       2,
-      /by an earlier version, with other settings\n.*choose a new file/,
+      /with other settings for ddp\n.*choose a new file/,
     ],
     [
       'adding rounds to a file that is not a report',

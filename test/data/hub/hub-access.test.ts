@@ -181,13 +181,6 @@ describe('The hub', () => {
       assert.equal(await model(offline), folder)
     })
 
-    it('for a model that an earlier version downloaded without noting its branch', async () => {
-      await serve(tiny)
-      const folder = await model()
-      rmSync(join(home, 'skein/datasets/refs'), { recursive: true })
-      assert.equal(await model(offline), folder)
-    })
-
     it('for a model that only its own libraries have cached', async () => {
       cache(older, files, true)
       const folder = await model(offline)

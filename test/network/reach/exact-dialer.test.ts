@@ -3,10 +3,9 @@ import assert from 'node:assert/strict'
 import { multiaddr } from '@multiformats/multiaddr'
 import * as z from 'zod'
 import { readFrame, writeFrame } from '../../../src/network/direct/request-response.js'
-import type { Meter } from '../../../src/network/flow/meter.js'
-import { DIAL_BACK_PROTOCOL, requestDialBack } from '../../../src/network/reach/dial-back.js'
+import { DIAL_BACK_PROTOCOL } from '../../../src/network/reach/dial-back.js'
 import { dialExactly, exactDialer } from '../../../src/network/reach/exact-dialer.js'
-import { HIGH, LOW } from '../ordered-ids.js'
+import { HIGH } from '../ordered-ids.js'
 import { startPeer } from '../peers.js'
 import { silentPort } from '../ports.js'
 import { closeAll, startRaw } from '../raw.js'
@@ -75,17 +74,4 @@ describe('A dial-back', () => {
     const at = String(asker.address).replace(`/p2p/${asker.id}`, '')
     assert.deepEqual(await readFrame(stream, z.unknown()), { at, reason: '' })
   })
-
-  for (const at of [`/ip4/45.0.0.1/tcp/1/p2p/${LOW}/p2p-circuit`, '/webrtc']) {
-    it(`counts as unanswered if it is said to have reached this peer by ${at.split('/').at(-1)}`, async () => {
-      const [member, asker] = await Promise.all([startRaw(), startRaw()])
-      await member.handle(DIAL_BACK_PROTOCOL, async (stream) => {
-        await readFrame(stream, z.unknown())
-        await writeFrame(stream, { at, reason: '' })
-      })
-      const meter = { attach() {} } as unknown as Meter
-      const asking = requestDialBack(await asker.dialRaw(member), [], meter)
-      await assert.rejects(asking, /did not dial any of the ports/)
-    })
-  }
 })

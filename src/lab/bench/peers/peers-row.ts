@@ -9,7 +9,7 @@ const seconds = z.number().nonnegative().nullable()
 
 export const peersRowSchema = z.strictObject({
   contestant: z.string(),
-  line: z.enum(lineNames).default('unlimited'),
+  line: z.enum(lineNames),
   round: z.number().int().positive(),
   seconds: seconds.describe(
     'Time from the first training step to the target loss; null if it was not reached.',
@@ -28,11 +28,8 @@ export const peersRowSchema = z.strictObject({
   afterCoordinator: seconds
     .optional()
     .describe('The same for the coordinator, which leads the others or is how they found each other.'),
-  curve: z
-    .array(z.tuple([z.number(), z.number()]))
-    .default([])
-    .describe('Seconds and loss of each validation.'),
-  load: z.number().nullable().default(null).describe('Cores that other programs used; null if unknown.'),
+  curve: z.array(z.tuple([z.number(), z.number()])).describe('Seconds and loss of each validation.'),
+  load: z.number().nullable().describe('Cores that other programs used; null if unknown.'),
   failure: z.string().nullable().describe('Why it could not be measured.'),
   finalLoss: z.number().optional().describe('The last validation loss, if it ended above the target.'),
 })
@@ -40,7 +37,7 @@ export type PeersRow = z.infer<typeof peersRowSchema>
 
 export const peersResultSchema = resultSchema('peers', peersRowSchema).extend({
   loss: z.number().positive().describe('Target loss in nats per byte.'),
-  job: z.string().optional().describe('The dataset, and the configured length of the runs.'),
+  job: z.string().describe('The dataset, and the configured length of the runs.'),
   patienceSeconds: z
     .number()
     .positive()
@@ -61,17 +58,6 @@ export interface Spread {
 
 /** Whether a contestant trained, but ended above the target loss. */
 export const fellShort = ({ finalLoss }: PeersRow): boolean => finalLoss !== undefined
-
-/** Upgrades a stored result. Up to release 0.24, only the text of a row's failure had its final loss. */
-export function withFinalLosses(result: PeersResult): PeersResult {
-  const rows = result.rows.map((row) => {
-    const stored = /; its loss was ([\d.]+)$/.exec(row.failure ?? '')
-    return stored === null
-      ? row
-      : { ...row, failure: row.failure!.slice(0, stored.index), finalLoss: Number(stored[1]) }
-  })
-  return { ...result, rows }
-}
 
 /**
  * The rounds that count. Those that fell short do, or the median would be of the lucky ones. A machine alone has no line,
