@@ -1,7 +1,6 @@
 // Finds the run that a trained model comes from, and the parameters that the run began with.
 import { dirname, join, resolve } from 'node:path'
 import { sha256 } from '../base/node/sha256.js'
-import { currentReaderVersion, type ReaderVersion, readerOf } from '../data/reader-versions.js'
 import type { TrainedModel } from '../peer/checkpoints/trained-model.js'
 import { initialParameters } from '../peer/checkpoints/warm-start.js'
 import { loadGenesis } from '../peer/join/founding.js'
@@ -21,12 +20,6 @@ export async function runOf(checkpoint: string, warn: (message: string) => void)
   if (resolve(paths.checkpoints) !== resolve(dirname(checkpoint))) return null
   const genesis = await loadGenesis(paths.genesis).catch((error: Error) => warn(error.message))
   return genesis ? { paths, genesis } : null
-}
-
-/** The reader version that gives answers as the run learned them, such as class numbers. 4 suits all older runs. */
-export function readerFor(run: SourceRun | null): ReaderVersion {
-  const { learned, rules = 1 } = run?.genesis.data ?? {}
-  return learned !== 'answers' ? currentReaderVersion : readerOf(rules).knowsLayouts ? rules : 4
 }
 
 /**

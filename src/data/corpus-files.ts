@@ -1,13 +1,13 @@
 // Finds the local files of a corpus: a single file, everything below a folder, or the matches of a pattern.
 import { existsSync } from 'node:fs'
 import { readdir, realpath, stat } from 'node:fs/promises'
-import { basename, dirname, extname, join, relative } from 'node:path'
+import { basename, dirname, extname, join } from 'node:path'
 import { escapePath, globSync, isDynamicPattern } from 'tinyglobby'
 import { contentName } from '../base/node/content-name.js'
 import { sum } from '../base/statistics.js'
 import type { UserError } from '../base/user-error.js'
 import type { LeftOut } from '../protocol/ports/corpus-summary.js'
-import type { ChosenSplits, SplitRequest } from './choose-splits.js'
+import type { SplitRequest } from './choose-splits.js'
 import { dataError, noTextIn, skippedFor, unreadableError, whereNamed } from './data-error.js'
 import { type DataFile, type FileFormat, localFile } from './data-file.js'
 import { filesIn, isDocument } from './documents/read.js'
@@ -15,7 +15,7 @@ import { holdsText } from './formats/binary-formats.js'
 import { detectFormat, formatOf, type Known } from './formats/detect-format.js'
 import type { DocumentStream } from './formats/document.js'
 import { asLeftOut, localSplits } from './local-splits.js'
-import { dividedByName, isDescription } from './parts.js'
+import { isDescription } from './parts.js'
 
 export interface CorpusFiles {
   /** The training files. Like the other lists, they have the same order on every machine. */
@@ -30,10 +30,9 @@ interface Wanted extends Known {
   readonly column: string
   /** Whether chats are read for one person, who need not be in all of them. */
   readonly hasSpeaker: boolean
-  /** The requested splits; null to divide the files as reader versions before 5 do. */
-  readonly splits: SplitRequest | null
-  /** Reads a file, to compare it with one of the same name. Reader versions before 8 go by the name alone. */
-  readonly read?: (file: DataFile) => DocumentStream
+  readonly splits: SplitRequest
+  /** Reads a file, to compare it with one of the same name. */
+  readonly read: (file: DataFile) => DocumentStream
 }
 
 /** @throws UserError if nothing matches */
@@ -203,10 +202,7 @@ async function divided(
   const described = texts.filter(({ name }) => !isDescription(name))
   const data = described.length > 0 ? described : texts
   const descriptions = data === texts ? [] : texts.filter(({ name }) => isDescription(name))
-  const { train, heldOut, unused } =
-    splits === null
-      ? legacySplits(data, folder)
-      : await localSplits(corpus, folder, data, descriptions, splits)
+  const { train, heldOut, unused } = await localSplits(corpus, folder, data, descriptions, splits)
   return {
     train,
     heldOut,
@@ -216,12 +212,6 @@ async function divided(
       ...unused.map(asLeftOut),
     ],
   }
-}
-
-function legacySplits(files: readonly DataFile[], folder: string): ChosenSplits<DataFile> {
-  const { unused, ...splits } = dividedByName(files, ({ name }) => relative(folder, name))
-  const why = 'it is a test set by its name, and a validation set is already held out'
-  return { ...splits, unused: unused.map((file) => ({ file, why })) }
 }
 
 interface Walked {
@@ -270,7 +260,7 @@ const conversions: Partial<Record<FileFormat['kind'], readonly string[]>> = {
 }
 
 /** The letters and digits of a file, which every conversion keeps. A file that cannot be read has none. */
-async function lettersOf(file: DataFile, read: NonNullable<Wanted['read']>): Promise<string> {
+async function lettersOf(file: DataFile, read: Wanted['read']): Promise<string> {
   const pieces: Uint8Array[] = []
   for await (const { bytes } of read({ ...file, isOptional: true })) pieces.push(bytes.slice())
   return Buffer.concat(pieces)
@@ -301,7 +291,7 @@ async function copiesAmong(
     for (const ending of conversions[form.kind] ?? []) {
       const other = named.get(stemOf(name) + ending) ?? file
       if (other === file || copies.has(file)) continue
-      if (read === undefined || isWithin(await lettersOf(file, read), await lettersOf(other, read)))
+      if (isWithin(await lettersOf(file, read), await lettersOf(other, read)))
         copies.set(file, `the ${ending} file of the same name is read instead`)
     }
   }

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import type { CorpusSummary, LeftOut } from '../protocol/ports/corpus-summary.js'
-import { type DataLayout, splitKeys } from '../protocol/swarmfile/data-layout.js'
+import type { DataLayout } from '../protocol/swarmfile/data-layout.js'
 import { isMixture } from '../protocol/swarmfile/mixture.js'
 import { chatmlFor } from './chat/chatml.js'
 import type { SplitRequest, Splits } from './choose-splits.js'
@@ -17,17 +17,13 @@ import { namedPair } from './formats/pairs.js'
 import { isTokenFileName } from './formats/token-files.js'
 import type { HubDataset, HubListener } from './hub/hub.js'
 import { hubReference, isHubReference } from './hub/reference.js'
-import type { LegacyRequest } from './hub/splits.js'
-import { legacyDocuments, legacyFiles, withLegacyForm } from './legacy-reader.js'
 import { asLeftOut, hasRecords } from './local-splits.js'
-import { currentReaderVersion, type ReaderVersion, readerOf } from './reader-versions.js'
 import type { Tokenizer } from './tokenizer.js'
 
 export interface CorpusSource extends Splits<DataFile> {
   /** Commit of a Hugging Face dataset; null for any other corpus. */
   readonly revision: string | null
   readonly leftOut: readonly LeftOut[]
-  readonly rules: ReaderVersion
   /** Set if the files hold token ids: the column of Parquet files, or `raw`. */
   readonly ids?: string
   /** Reads the documents of one of its files. */
@@ -67,51 +63,47 @@ export interface NamedCorpus
 export async function corpusSource(
   { corpus, isForTokenizer, mayStream, ...layout }: NamedCorpus,
   listener: HubListener,
-  rules: ReaderVersion = currentReaderVersion,
   tokenizer?: Tokenizer,
 ): Promise<CorpusSource> {
   if (isMixture(corpus) && !existsSync(corpus))
     throw dataError(`${corpus} is a mixture of sources, which only a run can read`, 'name one of its sources')
-  if (!readerOf(rules).decodesFiles) return legacySource(corpus, listener)
   const column = namedPair(layout)?.answerColumn ?? layout.column ?? usualColumn
-  const splits = splitRequest(layout, rules)
-  const documents = documentReader({ ...layout, isForTokenizer }, rules, tokenizer)
+  const documents = documentReader({ ...layout, isForTokenizer }, tokenizer)
   const reading = { column: layout.column ?? usualColumn, template: layout.template }
   const wanted = {
-    splits,
+    splits: layout,
     column,
-    documents: readerOf(rules).readsDocuments,
-    drawings: dropsNoise({ rules, noise: layout.noise }),
+    documents: true,
+    drawings: dropsNoise(layout),
     hasSpeaker: layout.speaker !== undefined,
     ids: mayStream,
-    ...(readerOf(rules).comparesCopies && { read: (file: DataFile) => documents(file, reading) }),
+    read: (file: DataFile) => documents(file, reading),
   }
   const files = isHubReference(corpus)
-    ? await hubDataset(corpus, listener, splits)
+    ? await hubDataset(corpus, listener, layout)
     : { ...(await corpusFiles(corpus, wanted)), revision: null }
-  const source = { ...files, rules, documents }
+  const source = { ...files, documents }
   const ids = mayStream ? await idsIn(files.train[0], layout.column) : null
   if (ids !== null) return { ...source, ids }
   const isRequired = layout.validationSplit !== undefined || layout.isForEvaluation
-  if (splits === null || isRequired || (layout.heldOut === 0 && !isForTokenizer)) return source
+  if (isRequired || (layout.heldOut === 0 && !isForTokenizer)) return source
   return withoutUnlabelled(source, reading)
 }
 
 /** Reads the documents of files in the way that a run's configuration asks for. */
 export function documentReader(
   layout: Omit<NamedCorpus, 'corpus'>,
-  rules: ReaderVersion,
   tokenizer?: Tokenizer,
 ): CorpusSource['documents'] {
   const { speaker, noise, isForTokenizer, isForEvaluation } = layout
   const pair = namedPair(layout)
-  const usual = tokenizer && readerOf(rules).usesSpecialTokens ? chatmlFor(tokenizer) : undefined
+  const usual = tokenizer && chatmlFor(tokenizer)
   return (file, reading) =>
     documentsOf(file, {
       ...reading,
       template: reading.template ?? usual,
       checksExport: reading.template !== undefined && !isForEvaluation,
-      ...{ rules, tokenizer, pair, speaker, noise, isForTokenizer },
+      ...{ tokenizer, pair, speaker, noise, isForTokenizer },
     })
 }
 
@@ -122,14 +114,6 @@ async function idsIn(file: DataFile, column: string | undefined): Promise<string
   // Damage is reported when the file is read.
   return (await import('./formats/parquet.js')).idColumnOf(file, column).catch(() => null)
 }
-
-/** The splits to read. Null for training in a run that predates named splits, unless a site names its own. */
-export const splitRequest = (request: SplitRequest, rules: ReaderVersion): SplitRequest | null =>
-  readerOf(rules).knowsSplits ||
-  request.isForEvaluation ||
-  splitKeys.some((key) => request[key] !== undefined)
-    ? request
-    : null
 
 /** Drops validation files without a usable example. Benchmarks often publish test sets without the answers. */
 async function withoutUnlabelled(source: CorpusSource, reading: Reading): Promise<CorpusSource> {
@@ -165,21 +149,11 @@ async function whyUnusable(
   return [...found.skipped, ...found.dropped].at(0)?.why ?? 'it has no examples'
 }
 
-async function legacySource(corpus: string, listener: HubListener): Promise<CorpusSource> {
-  const { train, heldOut, revision } = isHubReference(corpus)
-    ? await hubDataset(corpus, listener, { withTables: false })
-    : { train: await legacyFiles(corpus), heldOut: [], revision: null }
-  const [own, test] = await Promise.all(
-    [train, heldOut].map((files) => Promise.all(files.map(withLegacyForm))),
-  )
-  return { train: own, heldOut: test, revision, leftOut: [], rules: 1, documents: legacyDocuments }
-}
-
 /** Looks up a Hugging Face dataset. Its files are fetched as they are read. @throws UserError */
 export async function hubDataset(
   corpus: string,
   listener: HubListener,
-  request: SplitRequest | LegacyRequest | null,
+  request: SplitRequest,
 ): Promise<HubDataset> {
   // Loaded only when needed.
   const [{ openHubDataset }, { hubEndpoint }] = await Promise.all([
@@ -187,5 +161,5 @@ export async function hubDataset(
     import('./hub/endpoint.js'),
   ])
   const place = await hubEndpoint(process.env, listener)
-  return openHubDataset(hubReference(corpus), place, listener.fetching, request ?? { withTables: true })
+  return openHubDataset(hubReference(corpus), place, listener.fetching, request)
 }

@@ -15,7 +15,6 @@ import { isDocument } from './documents/read.js'
 import { isCompressed } from './formats/bytes.js'
 import { usualColumn } from './formats/columns.js'
 import { withoutText } from './formats/documents.js'
-import { currentReaderVersion, type ReaderVersion, readerOf } from './reader-versions.js'
 import { stories, storiesSeed } from './stories.js'
 import { type CollectedText, maxBytesInMemory, TextBuilder } from './text-builder.js'
 import type { Tokenizer } from './tokenizer.js'
@@ -34,12 +33,11 @@ export interface Corpus extends CollectedText {
   readonly revision: string | null
   /** What was found in its files, and how they were read. */
   readonly found: CorpusStats
-  /** The rules that its files were read by; absent for the built-in corpus. */
-  readonly rules?: ReaderVersion
+  /** Set if hashes choose its validation set. The built-in corpus holds out blocks instead. */
+  readonly holdsOutByHash?: true
 }
 
 type Named = NamedCorpus & Pick<DataConfig, 'template'>
-/** Before version 5 of the rules, `heldOut` limits how much of the corpus's own validation set is read. */
 type CorpusRequest = Named & Pick<DataConfig, 'heldOut'>
 
 /**
@@ -50,46 +48,38 @@ type CorpusRequest = Named & Pick<DataConfig, 'heldOut'>
 export async function openCorpus(
   named: CorpusRequest,
   listener: CorpusListener = silentListener,
-  rules?: ReaderVersion,
 ): Promise<Corpus> {
   if (named.corpus === builtinName) return builtinCorpus()
-  return readCorpus(await corpusSource(named, listener, rules), named, listener)
+  return readCorpus(await corpusSource(named, listener), named, listener)
 }
 
 /** Reads a corpus, or the beginning of a very large one. @throws UserError as `openCorpus` does */
 export async function readCorpus(
-  { train, heldOut: test, revision, documents, rules }: CorpusSource,
+  { train, heldOut: test, revision, documents }: CorpusSource,
   named: CorpusRequest,
   { reading, warn }: Pick<CorpusListener, 'reading' | 'warn'> = silentListener,
 ): Promise<Corpus> {
   const found = new CorpusStats(named)
   const files = withinLimit(named, train, warn)
-  const readsAll = readerOf(rules).holdsOutByHash && named.heldOut > 0
-  const tracked = withProgress([...files, ...(readsAll ? spreadWithinLimit(test) : [])], reading)
-  const text = await textOf({ files: tracked.slice(0, files.length), documents, found, rules }, named)
-  const enough = readsAll ? undefined : (text.text.length * named.heldOut) / (1 - named.heldOut)
-  const ofTest = {
-    files: readsAll ? tracked.slice(files.length) : test,
-    documents,
-    rules,
-    found: new CorpusStats(undefined, found),
-  }
-  const own = await textOf(ofTest, named, enough).catch((error) => {
+  const tracked = withProgress([...files, ...(named.heldOut > 0 ? spreadWithinLimit(test) : [])], reading)
+  const text = await textOf({ files: tracked.slice(0, files.length), documents, found }, named)
+  const ofTest = { files: tracked.slice(files.length), documents, found: new CorpusStats(undefined, found) }
+  const own = await textOf(ofTest, named).catch((error) => {
     // There are no such files, or none that can be read.
     if (ofTest.found.skipped.length === ofTest.files.length) return null
     throw error
   })
-  return { ...text, heldOut: own, source: named.corpus, revision, found, rules }
+  return { ...text, heldOut: own, source: named.corpus, revision, found, holdsOutByHash: true }
 }
 
 /** Reads only the validation files of a corpus. @throws UserError as `openCorpus` does */
 export const readValidationFiles = (
-  { heldOut, documents, rules }: CorpusSource,
+  { heldOut, documents }: CorpusSource,
   named: Named,
   found: CorpusStats,
   reading?: CorpusListener['reading'],
 ): Promise<CollectedText> =>
-  textOf({ files: withProgress(spreadWithinLimit(heldOut), reading), documents, rules, found }, named)
+  textOf({ files: withProgress(spreadWithinLimit(heldOut), reading), documents, found }, named)
 
 /** Limits the validation text that is read. Every peer reads it at startup, and keeps only a sample of so much. */
 const maxValidationBytes = 2 ** 28
@@ -110,7 +100,6 @@ export async function openTestText(
   asked: Named,
   listener: CorpusListener = silentListener,
   tokenizer?: Tokenizer,
-  rules: ReaderVersion = currentReaderVersion,
   trained: DataLayout = {},
 ): Promise<CollectedText & Pick<Corpus, 'source' | 'found'> & Pick<CorpusSource, 'leftOut'>> {
   const named = { ...trained, ...asked }
@@ -118,14 +107,12 @@ export async function openTestText(
   const { train, heldOut, leftOut, documents } = await corpusSource(
     { ...named, isForEvaluation: true },
     listener,
-    rules,
     tokenizer,
   )
   const files = withinLimit(named, heldOut.length > 0 ? heldOut : train, listener.warn)
   const read = {
     files: withProgress(files, listener.reading),
     documents,
-    rules,
     found: new CorpusStats(asked),
   }
   return {
@@ -219,22 +206,16 @@ export const isTooLarge = (files: readonly Sized[]): boolean =>
 /** Whether files contain more text than should be held in memory. */
 export const isLarge = (files: readonly Sized[]): boolean => textIn(files) > maxBytesInMemory
 
-interface Reading extends Pick<CorpusSource, 'documents' | 'rules'> {
+interface Reading extends Pick<CorpusSource, 'documents'> {
   readonly files: readonly DataFile[]
   readonly found: CorpusStats
 }
 
-/** @param enough stops before the next document once this many bytes have been read */
 async function textOf(
-  { files, documents, found, rules }: Reading,
+  { files, documents, found }: Reading,
   { corpus, column = usualColumn, template }: Named,
-  enough = Number.POSITIVE_INFINITY,
 ): Promise<CollectedText> {
   const builder = new TextBuilder()
-  const collected = () => ({
-    ...builder.finish(),
-    isApart: builder.isMarked && readerOf(rules).keepsConversationsApart,
-  })
   for (const file of files) {
     let needsNewline = false
     for await (const { starts, bytes, isMarked, quotesEnd, hash } of documents(file, {
@@ -242,7 +223,6 @@ async function textOf(
       template,
       found,
     })) {
-      if (starts && builder.bytes >= enough) return collected()
       if (starts) builder.startDocument(hash, quotesEnd)
       if (isMarked) builder.isMarked = true
       builder.append(bytes)
@@ -253,5 +233,5 @@ async function textOf(
     if (file.name !== corpus && needsNewline) builder.append(newline)
   }
   if (builder.bytes === 0) throw withoutText(corpus, found)
-  return collected()
+  return { ...builder.finish(), isApart: builder.isMarked }
 }

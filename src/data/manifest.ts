@@ -12,6 +12,12 @@ import { isHubReference } from './hub/reference.js'
 import { isBuiltinTokenizer } from './open-tokenizer.js'
 import type { Tokenizer } from './tokenizer.js'
 
+/**
+ * Stamps the manifest of a dataset that is read from files, and keys the caches of tokens. Raise it whenever a file
+ * gives other tokens than before.
+ */
+export const readerStamp = 9
+
 /** Tokens are hashed in pieces of this size, each copied first because hashes refuse shared memory. */
 const pieceTokens = 2 ** 20
 

@@ -15,7 +15,6 @@ import type { DataFile } from './data-file.js'
 import { examplesIn, maxBytesPerToken, rangeOf, sampleOf } from './examples.js'
 import type { DocumentPart, DocumentStream } from './formats/document.js'
 import { documentsIn, type Partition, partOf } from './partitions.js'
-import { readerOf } from './reader-versions.js'
 import { plainTokens } from './special-tokens.js'
 import type { CollectedText } from './text-builder.js'
 import { breakBefore, markedTokens, piecesOf, withoutLastNewlines, withStartMark } from './tokenize.js'
@@ -58,7 +57,7 @@ export async function openSharded(
   const heldPart = await (own.length > 0 ? partOf(own, 0, 1, column) : partOf(train, shards, parts, column))
   const heldTokens = Math.ceil(tokens * share)
   const heldTexts =
-    own.length > 0 && readerOf(source.rules).holdsOutByHash
+    own.length > 0
       ? inRandomOrder(
           await readValidationFiles(
             source,
@@ -72,7 +71,7 @@ export async function openSharded(
   const first = await heldTexts.next()
   if (first.done === true) throw emptyCorpusError(namesOf(heldPart))
   const isWide = needsWide(tokenizer.vocabulary) || first.value.isMarked === true
-  const isApart = first.value.isMarked === true && readerOf(source.rules).keepsConversationsApart
+  const isApart = first.value.isMarked === true
   const fill = async (part: TokenArray, read: DocumentStream): Promise<number> => {
     const length = await fillPart(part, tokensIn(read, tokenizer, isApart), tokenizing)
     // Ends the last conversation, which would otherwise go on into a shard that may not have been read.

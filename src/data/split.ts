@@ -1,5 +1,5 @@
 // Splits a corpus into training and validation tokens. Hashes choose the validation set (validation-set.ts). Evenly spread
-// blocks are held out instead for the built-in corpus, for older runs, and if there are too few different examples.
+// blocks are held out instead for the built-in corpus, and if there are too few different examples.
 
 import type { TokenArray } from '../base/tokens.js'
 import { shardSizes } from '../protocol/inner/batches.js'
@@ -7,7 +7,6 @@ import type { SplitInMemory, TokenSplit } from '../protocol/ports/trainer.js'
 import { isMarkedAt } from './chat/loss-mask.js'
 import type { Corpus } from './corpus.js'
 import { dataError } from './data-error.js'
-import { readerOf } from './reader-versions.js'
 import type { Range } from './text-builder.js'
 import { areTokensWide, characterStart, countUpTo, fullRange, inMemory, tokensOf } from './tokenize.js'
 import type { Tokenizer } from './tokenizer.js'
@@ -62,15 +61,15 @@ export async function splitInto<Kept extends { readonly length: number }>(
   Pick<TokenSplit, 'vocabulary' | 'masksPrompts'> &
     ValidationFacts & { readonly train: Kept; readonly heldOut: Kept }
 > {
-  const { isApart, rules = 1 } = corpus
+  const { isApart, holdsOutByHash } = corpus
   const own = corpus.heldOut && { ...corpus.heldOut, isApart }
   const chosen =
-    readerOf(rules).holdsOutByHash && options.heldOut > 0
+    holdsOutByHash && options.heldOut > 0
       ? await validationSetOf(corpus, options.heldOut, options.context)
       : null
   const { ranges: heldOut, ...facts } = chosen ?? { ranges: byPosition(corpus, options) }
   const gaps = rest(own === null ? heldOut : [], corpus.text.length)
-  // An empty part gives an end-of-text token, which older runs have among their tokens.
+  // An empty part gives an end-of-text token, which belongs to the tokens of a corpus that is split by position.
   const trained = chosen === null ? gaps : gaps.filter(({ begin, end }) => end > begin)
   const trainedBytes = bytesIn(trained)
   const total = trainedBytes + bytesIn(heldOut)

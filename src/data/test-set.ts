@@ -10,7 +10,6 @@ import type { Row } from './formats/document.js'
 import { rowsIn, templatesAmong } from './formats/documents.js'
 import { ANSWER_COLUMN, type Cells, QuestionRecords, UNANSWERED } from './formats/question-records.js'
 import { Records } from './formats/records.js'
-import type { ReaderVersion } from './reader-versions.js'
 
 type NamedDataset = DataLayout & { readonly corpus: string }
 
@@ -45,21 +44,16 @@ export interface TestSet extends Pick<CorpusSource, 'leftOut'> {
 export const openTestSet = (
   named: NamedDataset,
   trained: DataLayout,
-  rules: ReaderVersion,
   listener: CorpusListener,
-): Promise<TestSet> => openQuestions(named, trained, rules, listener, true)
+): Promise<TestSet> => openQuestions(named, trained, listener, true)
 
 /** Opens the split that a run trains on, including the examples that it holds out. @throws UserError */
-export const openTrainingSet = (
-  named: NamedDataset,
-  rules: ReaderVersion,
-  listener: CorpusListener,
-): Promise<TestSet> => openQuestions({ corpus: named.corpus, ...layoutOf(named) }, {}, rules, listener, false)
+export const openTrainingSet = (named: NamedDataset, listener: CorpusListener): Promise<TestSet> =>
+  openQuestions({ corpus: named.corpus, ...layoutOf(named) }, {}, listener, false)
 
 async function openQuestions(
   named: NamedDataset,
   trained: DataLayout,
-  rules: ReaderVersion,
   listener: CorpusListener,
   isForEvaluation: boolean,
 ): Promise<TestSet> {
@@ -76,10 +70,9 @@ async function openQuestions(
       heldOut: 0,
     },
     listener,
-    rules,
   )
   const files = isForEvaluation && heldOut.length > 0 ? heldOut : train
-  const options = { rules, templates: await templatesAmong([asked, answerColumn ?? '']) }
+  const options = { templates: await templatesAmong([asked, answerColumn ?? '']) }
   const ofPair = (promptColumn: string, answerColumn: string) =>
     new Records(usualColumn, { ...options, pair: { promptColumn, answerColumn } })
   const read = (file: DataFile) => {
@@ -95,7 +88,7 @@ async function openQuestions(
       [...unanswered, ...usual, ...(isNamed ? [] : [ofPair(usualColumn, ANSWER_COLUMN)])],
       promptColumn ?? column,
     )
-    return rowsIn(file, { ...named, column: asked, rules }, records)
+    return rowsIn(file, { ...named, column: asked }, records)
   }
   const form = await formatOf(files[0], asked)
   return {

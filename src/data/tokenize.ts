@@ -98,9 +98,7 @@ function encoded(
   { isWide, isLearned, continues, quotesEnd, before }: Coding,
 ): TokenArray {
   const inContext =
-    before === undefined || tokenizer.encodesPartsAlone
-      ? null
-      : tokensAfter(tokenizer, asText(before.subarray(-BOUNDARY)), asText(piece))
+    before === undefined ? null : tokensAfter(tokenizer, asText(before.subarray(-BOUNDARY)), asText(piece))
   if (!isLearned) {
     const masked = new Int32Array(inContext ?? tokenizer.encode(piece, continues))
     for (let at = 0; at < masked.length; at++) masked[at] = -1 - masked[at]

@@ -15,8 +15,6 @@ export interface Tokenizer {
   readonly special?: SpecialTokens
   /** Every token that ends a text, if there may be more than `endOfText`. */
   readonly ends?: readonly number[]
-  /** Set for stored runs, in which a part of a conversation is encoded regardless of the text before it. */
-  readonly encodesPartsAlone?: true
   /** Id of the token for unknown characters; null if every byte has a token. */
   readonly unknown: number | null
   /**
@@ -40,9 +38,9 @@ export interface Tokenizer {
 
 /** A tokenizer that differs from another one in some respects. */
 export function overrideTokenizer(tokenizer: Tokenizer, changes: Partial<Tokenizer>): Tokenizer {
-  const { name, vocabulary, endOfText, startOfText, special, ends, unknown, encodesPartsAlone } = tokenizer
+  const { name, vocabulary, endOfText, startOfText, special, ends, unknown } = tokenizer
   return {
-    ...{ name, vocabulary, endOfText, startOfText, special, ends, unknown, encodesPartsAlone },
+    ...{ name, vocabulary, endOfText, startOfText, special, ends, unknown },
     json: () => tokenizer.json(),
     encode: (text, continues) => tokenizer.encode(text, continues),
     decode: (ids) => tokenizer.decode(ids),

@@ -176,10 +176,4 @@ describe('The splits of a dataset', () => {
     withFiles({ 'a.xlsx': xlsxOf({ May: sheetOf('text', 'Geese'), June: sheetOf('id', '1') }) }, (corpus) =>
       assert.rejects(openCorpus({ corpus, validationSplit: 'June', heldOut: 0.5 }), /June has no column/),
     ))
-
-  it('stay as they were for a run that began with earlier rules', () => {
-    const files = ['train_gen.csv', 'train_sft.csv', 'test_gen.csv', 'test_sft.csv'].map((path) => ({ path }))
-    const { train, heldOut } = splitsOf('geese/data', files, {}, null, { withTables: true })
-    assert.deepEqual([train, heldOut], [files.slice(0, 2), files.slice(2)])
-  })
 })

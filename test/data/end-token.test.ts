@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { openTokens } from '../../src/base/node/token-file.js'
-import type { ReaderVersion } from '../../src/data/reader-versions.js'
 import { gpt2 } from '../../src/data/tokenizers/gpt2.js'
 import { loadDataset } from '../../src/peer/dataset/dataset.js'
 import { readSwarmFile } from '../../src/peer/swarm-source.js'
@@ -12,9 +11,9 @@ const mention = 'GPT-2 ends a text with <|endoftext|> and begins the next one.'
 const templated = 'Hello.<|endoftext|>Hello to you.<|endoftext|>'
 const repeated = (text: string) => Array.from({ length: 600 }, (_, i) => `${i}: ${text}`)
 
-async function loaded(path: string, set: readonly string[], rules?: ReaderVersion): Promise<number[]> {
+async function loaded(path: string, set: readonly string[]): Promise<number[]> {
   const { run } = readSwarmFile('solo', ['run.data.tokenizer=gpt2', 'run.data.shards=1', ...set])
-  const { tokens, ensureShard } = await loadDataset(run, path, undefined, { rules })
+  const { tokens, ensureShard } = await loadDataset(run, path)
   await ensureShard?.(0, () => [])
   return [...openTokens(tokens.train).subarray(0, 2_000)]
 }
@@ -52,9 +51,4 @@ describe('The name of the end token', () => {
         assert.equal(secondDocument(await read(fileOf('a.txt', text))), '\nA story.')
       })
     })
-
-  it('stays the token in a stored run', async () => {
-    const ids = await loaded(fileOf('a.jsonl', jsonLines(repeated(mention))), [], 6)
-    assert.equal(secondDocument(ids), ' and begins the next one.')
-  })
 })

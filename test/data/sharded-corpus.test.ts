@@ -106,7 +106,6 @@ describe('A corpus that is read by shards', () => {
     heldOut: [],
     revision: null,
     leftOut: [],
-    rules: 2 as const,
     documents: documentsOf,
   }
   const warnings: string[] = []

@@ -12,7 +12,6 @@ import {
 import { parquetWriteBuffer } from 'hyparquet-writer'
 import { silentListener } from '../../src/data/corpus-source.js'
 import { exactJson } from '../../src/data/formats/kept-cells.js'
-import { currentReaderVersion } from '../../src/data/reader-versions.js'
 import { openTestSet, type Question } from '../../src/data/test-set.js'
 import type { DataLayout } from '../../src/protocol/swarmfile/data-layout.js'
 import { assistant, jsonLines, user } from './chat/marked.js'
@@ -27,12 +26,7 @@ async function read(
 ) {
   const questions: Question[] = []
   await withFiles({ [name]: content }, async (folder) => {
-    const testSet = await openTestSet(
-      { corpus: join(folder, name), ...named },
-      trained,
-      currentReaderVersion,
-      silentListener,
-    )
+    const testSet = await openTestSet({ corpus: join(folder, name), ...named }, trained, silentListener)
     for await (const question of testSet.questions()) questions.push(question)
   })
   const asked = questions.map(

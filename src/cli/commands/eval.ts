@@ -11,7 +11,6 @@ import { UserError } from '../../base/user-error.js'
 import { builtinName, openTestText } from '../../data/corpus.js'
 import { silentListener } from '../../data/corpus-source.js'
 import { MissingColumn } from '../../data/data-error.js'
-import { asReadBy } from '../../data/legacy-reader.js'
 import { openTestSamples } from '../../data/samples/open-samples.js'
 import { maxBytesInMemory, textCacheFolder } from '../../data/text-builder.js'
 import { fullRange, inMemory, tokensOf } from '../../data/tokenize.js'
@@ -34,7 +33,7 @@ import { type CheckpointOption, checkpointOption } from '../options/checkpoint-o
 import { loadModelArgument, MODEL_ARGUMENT_HELP } from '../options/model-argument.js'
 import { addEngineOptions, addLayoutOptions, threadsOption, wholeNumber } from '../options/run-options.js'
 import { warningOn, withProgress } from '../output/progress.js'
-import { readerFor, runOf } from '../source-run.js'
+import { runOf } from '../source-run.js'
 
 interface EvalOptions extends AnswerOptions, CheckpointOption {
   readonly batches?: number
@@ -171,7 +170,6 @@ async function openText(
   io: CommandContext['io'],
 ): Promise<Subject> {
   const run = await runOf(path, warningOn(io))
-  const rules = readerFor(run)
   const { documentMask, noise, speaker, column, promptColumn, answerColumn } = run?.genesis.run.data ?? {}
   const read = (columns: DataLayout) =>
     withProgress(io, `reading ${data.corpus}`, (reading) =>
@@ -179,7 +177,6 @@ async function openText(
         { ...data, template: template ?? undefined },
         { ...silentListener, reading, warn: warningOn(io) },
         tokenizer,
-        rules,
         { noise, speaker, ...columns },
       ),
     )
@@ -193,9 +190,7 @@ async function openText(
   const tokens = await withProgress(io, `tokenizing ${source}`, (progress) =>
     keepTokens(
       text.length,
-      tokensOf(opened, [fullRange(opened)], asReadBy(rules, tokenizer), (bytes) =>
-        progress(bytes / text.length),
-      ),
+      tokensOf(opened, [fullRange(opened)], tokenizer, (bytes) => progress(bytes / text.length)),
     ),
   )
   if (opened.isApart) {

@@ -19,7 +19,7 @@ import { leftOutLines } from '../../views/terminal/corpus-text.js'
 import { commandLine } from '../command-line.js'
 import type { Io } from '../io.js'
 import { warningOn, withProgress } from '../output/progress.js'
-import { readerFor, runOf, type SourceRun } from '../source-run.js'
+import { runOf, type SourceRun } from '../source-run.js'
 import { checkAnswerFile, encodeRows } from './answer-file.js'
 import { type Contestant, contestantsFor } from './contestants.js'
 import { GeneratedAnswers } from './generated-answers.js'
@@ -64,7 +64,7 @@ export async function evaluateAnswers(
   if (corpus === builtinName) throw withoutQuestions('the built-in corpus')
   const job = await withProgress(io, `reading ${corpus}`, async (): Promise<Job> => {
     const [named, learned] = [{ corpus, ...layoutOf(options) }, layoutOf(run?.genesis.run.data ?? {})]
-    const testSet = await openTestSet(named, learned, readerFor(run), { ...silentListener, warn })
+    const testSet = await openTestSet(named, learned, { ...silentListener, warn })
     return { io, options, run, testSet, contestants, ...(await inspect(testSet, trained)) }
   })
   const { survey, unanswered, columns } = job

@@ -6,7 +6,7 @@ import { silentListener } from '../../data/corpus-source.js'
 import { openTrainingSet, type Question, type TestSet } from '../../data/test-set.js'
 import { phraseOf } from '../../lab/scoring/text-scores.js'
 import { savedCorpus } from '../launch/saved-swarm.js'
-import { readerFor, type SourceRun } from '../source-run.js'
+import type { SourceRun } from '../source-run.js'
 
 export interface TrainingData {
   /** The test questions with an expected answer that it has; null if it is gone, or has changed since the run began. */
@@ -29,11 +29,7 @@ export async function inspectTrainingData(run: SourceRun, testSet: TestSet): Pro
       .readUIntBE(0, 6)
   }
   try {
-    const trainingSet = await openTrainingSet(
-      { ...run.genesis.run.data, ...named },
-      readerFor(run),
-      silentListener,
-    )
+    const trainingSet = await openTrainingSet({ ...run.genesis.run.data, ...named }, silentListener)
     if (trainingSet.changed > statSync(run.paths.genesis).mtimeMs) return unknown
     const unseen = new Map<number, number>()
     for await (const one of testSet.questions())

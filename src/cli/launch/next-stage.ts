@@ -4,7 +4,6 @@ import { resolve } from 'node:path'
 import { UserError } from '../../base/user-error.js'
 import { isLocalCorpus } from '../../data/corpus-check.js'
 import { withoutRevision } from '../../data/hub/reference.js'
-import { currentReaderVersion, type ReaderVersion } from '../../data/reader-versions.js'
 import { isOwnCorpus, loadGenesis, ownFile } from '../../peer/join/founding.js'
 import { archiveStage, restoreStage, storedLedger } from '../../peer/join/stage-folders.js'
 import { noEffect } from '../../peer/options/idle-options.js'
@@ -55,22 +54,13 @@ async function hasNewData(
     const { hasStoredSources } = await import('../../peer/dataset/stream/known-stream.js')
     return hasOtherSplits || !(await hasStoredSources(runPaths(folder), corpus))
   }
-  const { loadDataset, readerVersionOf } = await import('../../peer/dataset/dataset.js')
+  const { loadDataset } = await import('../../peer/dataset/dataset.js')
   const tokenizer = data.tokenizer === ownFile ? runPaths(folder).tokenizer : data.tokenizer
   const model = { ...genesis.run.model, ...(genesis.run.model.module && { module: runPaths(folder).model }) }
   const layout = options.corpus === undefined ? data : { ...withoutLayout(data), ...layoutOf(run.data) }
   const asBefore = { ...genesis.run, model, data: { ...layout, tokenizer } }
-  const read = (rules?: ReaderVersion) =>
-    loadDataset(asBefore, corpus, undefined, { rules, packing: 'none', texts: textsBeside(folder) })
-  const rules = readerVersionOf(genesis.data)
-  try {
-    return (await read(rules)).manifest.content !== genesis.data.content
-  } catch (error) {
-    if (rules === currentReaderVersion || !(error instanceof UserError)) throw error
-    // Data that only the current rules can read is not what the run began with.
-    await read()
-    return true
-  }
+  const read = await loadDataset(asBefore, corpus, undefined, { packing: 'none', texts: textsBeside(folder) })
+  return read.manifest.content !== genesis.data.content
 }
 
 /** These named the first stage's model, which may be gone. */

@@ -35,9 +35,7 @@ export function markedTexts(
   const last = answers.at(-1)
   if (last === undefined) return []
   const keepsTokens = ({ text, from, ending }: Answer) =>
-    template.isLegacy ||
-    !tokenizer ||
-    [from, ending, text.length].every((at) => isBetweenTokens(last.text, at, tokenizer))
+    !tokenizer || [from, ending, text.length].every((at) => isBetweenTokens(last.text, at, tokenizer))
   if (
     answers.length > 1 &&
     answers.slice(0, -1).every((one) => beginsWith(last.text, one.text) && keepsTokens(one))
@@ -57,7 +55,7 @@ export function withLastAnswer(
 ): Pick<Answer, 'text' | 'from'> {
   const text = template.write(messages, tools)
   const prompt = template.ask(messages.slice(0, -1), tools)
-  if (template.isLegacy || beginsWith(text, prompt)) return { text, from: startOf(text, prompt) }
+  if (beginsWith(text, prompt)) return { text, from: startOf(text, prompt) }
   // The template writes a question differently once it is answered. A marker shows where it ends in both texts.
   const marked = messages.with(-2, { ...messages.at(-2)!, content: MARKER })
   const [lead, rest] = [template.ask(marked.slice(0, -1), tools), template.write(marked, tools)].map(

@@ -4,22 +4,20 @@ import { memoized } from '../../base/memoized.js'
 import type { CorpusStats } from '../corpus-stats.js'
 import { exampleHash } from '../example-hash.js'
 import { type DocumentPart, markedDocument } from '../formats/document.js'
-import { type ReaderVersion, readerOf } from '../reader-versions.js'
 import { addedTokensOf } from '../special-tokens.js'
 import type { Tokenizer } from '../tokenizer.js'
 import { markedTexts } from './answers.js'
 import { type Conversation, UnusableConversation } from './conversation.js'
-import { legacyChatTexts } from './legacy-rendering.js'
 import { exportWarnings } from './ollama/differences.js'
 import { type ChatTemplate, TemplateError, templateOf } from './template.js'
 import { adaptToTemplate } from './template-support.js'
+import { textsForTokenizer } from './tokenizer-texts.js'
 
 export interface ChatRendering {
   /** The source of the chat template; ChatML if omitted. */
   readonly template?: string
   readonly tokenizer?: Tokenizer
-  readonly isAsBefore: boolean
-  readonly rules?: ReaderVersion
+  readonly isForTokenizer?: boolean
   /** Whether to warn of what will differ in the programs that run an export. */
   readonly checksExport?: boolean
   readonly found: CorpusStats
@@ -30,11 +28,11 @@ const maxOverLimit = 5
 
 /** Renders a conversation as documents; none if it is skipped. @throws UserError if the template is unusable */
 export function documentsOfChat(conversation: Conversation, writing: ChatRendering): readonly DocumentPart[] {
-  const { found, isAsBefore } = writing
-  const template = templateOf(writing.template, !readerOf(writing.rules).followsPrompts)
+  const { found, isForTokenizer } = writing
+  const template = templateOf(writing.template)
   try {
-    if (!isAsBefore) return presentDocuments(conversation, template, writing)
-    const texts = legacyChatTexts(template, conversation)
+    if (!isForTokenizer) return documentsToLearn(conversation, template, writing)
+    const texts = textsForTokenizer(template, conversation)
     if (texts.length === 0)
       throw new UnusableConversation('there is no answer (no message has the role `assistant`)')
     return texts.map(markedDocument)
@@ -47,7 +45,7 @@ export function documentsOfChat(conversation: Conversation, writing: ChatRenderi
   }
 }
 
-function presentDocuments(
+function documentsToLearn(
   given: Conversation,
   template: ChatTemplate,
   { tokenizer, found, checksExport }: ChatRendering,
@@ -55,11 +53,9 @@ function presentDocuments(
   const conversation = adaptToTemplate(template, given)
   const endOfText = tokenizer?.endOfText == null ? '' : tokenizer.decode([tokenizer.endOfText])
   const texts = markedTexts(template, conversation, endOfText, tokenizer)
-  if (!template.isLegacy) {
-    found.chats.add(conversation)
-    if (checksExport && found.chats.isWorthChecking(conversation))
-      for (const { text, topic } of exportWarnings(template, conversation, tokenizer)) found.warn(text, topic)
-  }
+  found.chats.add(conversation)
+  if (checksExport && found.chats.isWorthChecking(conversation))
+    for (const { text, topic } of exportWarnings(template, conversation, tokenizer)) found.warn(text, topic)
   const unused = new Map(conversation.unused?.map((one) => [`${one.what} ${one.why}`, one]))
   for (const one of unused.values()) found.leaveUnused(one)
   if (template.ending === '' && endOfText === '')

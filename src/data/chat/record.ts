@@ -5,7 +5,6 @@ import { isDeepStrictEqual } from 'node:util'
 import { isObject } from '../../base/records.js'
 import { columnIn, usualColumn } from '../formats/columns.js'
 import type { Pair } from '../formats/pairs.js'
-import { type ReaderVersion, readerOf } from '../reader-versions.js'
 import { chatGptMessages, isChatGptExport } from './chatgpt.js'
 import {
   type Conversation,
@@ -80,14 +79,10 @@ export function questionAndAnswer(names: readonly string[]): Pair | null {
  *
  * @param column the requested column; the default stands for any
  */
-export function conversationIn(
-  fields: Fields,
-  column: string,
-  rules?: ReaderVersion,
-): Conversation | UnusableConversation | null {
+export function conversationIn(fields: Fields, column: string): Conversation | UnusableConversation | null {
   return orUnusable(() => {
     if (column !== usualColumn || !isChatGptExport(fields))
-      return new RecordReader(fields, rules).conversation(column)
+      return new RecordReader(fields).conversation(column)
     const unused: Unused[] = []
     return { messages: messagesOf(chatGptMessages(fields, unused), unused), column: 'mapping', unused }
   })
@@ -98,8 +93,8 @@ export function conversationIn(
  *
  * @param isNamed whether the user chose them. In such a table, a `weight` or an `image` may mean anything.
  */
-export const conversationOfPair = (fields: Fields, pair: Pair, isNamed: boolean, rules?: ReaderVersion) =>
-  orUnusable(() => new RecordReader(fields, rules).ofPair(pair, isNamed))
+export const conversationOfPair = (fields: Fields, pair: Pair, isNamed: boolean) =>
+  orUnusable(() => new RecordReader(fields).ofPair(pair, isNamed))
 
 /** The columns that `conversationOfPair` reads. */
 export const pairColumns = (names: readonly string[], { prompts, answer }: Pair, isNamed: boolean) => [
@@ -139,11 +134,7 @@ class RecordReader {
   readonly #left: Set<string>
   readonly #unused: Unused[] = []
 
-  /** @param rules version of the rules for reading */
-  constructor(
-    private readonly fields: Fields,
-    private readonly rules?: ReaderVersion,
-  ) {
+  constructor(private readonly fields: Fields) {
     this.#names = Object.keys(fields)
     this.#left = new Set(this.#names.filter((name) => !isEmpty(fields[name]) || fields[name] === '[]'))
   }
@@ -267,8 +258,7 @@ class RecordReader {
     if (asked.some(({ role }) => role === 'assistant'))
       this.#unused.push({ what: `answers in ${quoted(name)}`, why: onlyRead })
     const read = asked.map((one) => (one.role === 'assistant' ? { ...one, weight: 0 } : one))
-    const reply = this.#messagesOf(answer, 'assistant')
-    return readerOf(this.rules).knowsLayouts ? joined(read, reply) : [...read, ...reply]
+    return joined(read, this.#messagesOf(answer, 'assistant'))
   }
 
   /** @param role who speaks if the field has no messages but a text */

@@ -8,15 +8,12 @@ import { asInPython } from './jinja/as-in-python.js'
 import { render, TemplateLimitExceeded, TemplateRejection } from './jinja/sandbox.js'
 import { withDate } from './template-settings.js'
 
-/** Stored runs have no date, so their templates use a fixed one of their own. */
-const WITHOUT_DATE = '{%- set strftime_now = nothing -%}'
-
 /** Caches the last template, because parsing it takes longer than rendering most conversations. */
 let latest: ChatTemplate | null = null
 
 /** @throws UserError if it is not a valid template */
-export function templateOf(source = chatml, isLegacy = false): ChatTemplate {
-  if (latest?.source !== source || latest.isLegacy !== isLegacy) latest = new ChatTemplate(source, isLegacy)
+export function templateOf(source = chatml): ChatTemplate {
+  if (latest?.source !== source) latest = new ChatTemplate(source)
   return latest
 }
 
@@ -57,21 +54,13 @@ export class ChatTemplate {
   #afterAnswer: string | null = null
   #ending: string | null = null
 
-  /**
-   * @param isLegacy whether to render the dataset of a stored run, whose reader lacks `followsPrompts`
-   * @throws UserError if it is not a valid template
-   */
-  constructor(
-    readonly source: string,
-    readonly isLegacy = false,
-  ) {
+  /** @throws UserError if it is not a valid template */
+  constructor(readonly source: string) {
     try {
       if (source.length > longestTemplate) throw new Error(`it has more than ${longestTemplate} characters`)
       // A new run has written its date into the source. Any other template gets today's, if it cannot do without one.
       const dated = source.includes('strftime_now is defined') ? source : withDate(source, new Date())
-      this.#template = isLegacy
-        ? new Template(WITHOUT_DATE + source)
-        : { parsed: asInPython(new Template(dated).parsed) }
+      this.#template = { parsed: asInPython(new Template(dated).parsed) }
     } catch (cause) {
       throw dataError(
         `the chat template cannot be read: ${(cause as Error).message}`,
@@ -93,10 +82,7 @@ export class ChatTemplate {
 
   #render(variables: Readonly<Record<string, unknown>>): string {
     try {
-      return render(
-        this.#template,
-        this.isLegacy ? variables : { tools: null, documents: null, ...variables },
-      )
+      return render(this.#template, { tools: null, documents: null, ...variables })
     } catch (cause) {
       throw new TemplateError(cause as Error)
     }
@@ -120,7 +106,7 @@ export class ChatTemplate {
   #findEnding(): string {
     const line = /^\s*.*/.exec(this.afterAnswer)![0].trimEnd()
     const tag = /^\s*<[^<>\s]+>(?=.)/.exec(line)?.[0]
-    if (this.isLegacy || tag === undefined) return line
+    if (tag === undefined) return line
     // Phi ends a turn with one token, and the whole conversation with another.
     const [, betweenTurns] = cut(this.ask([question, answer, question]), answer.content)
     return betweenTurns.startsWith(tag) && !betweenTurns.startsWith(line) ? tag : line

@@ -1,4 +1,4 @@
-// Recognises documents, archives, mail and drawings, which the rules before the fourth refuse or take for text.
+// Recognises documents, archives, mail and drawings.
 import type { FileFormat } from '../data-file.js'
 import type { Refusal } from '../formats/binary-formats.js'
 import { withoutPassword } from './unreadable.js'

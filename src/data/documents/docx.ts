@@ -1,7 +1,8 @@
 // The text of a Word document and its footnotes, with tracked changes accepted.
+
+import type { CorpusStats } from '../corpus-stats.js'
 import type { DataFile } from '../data-file.js'
 import { Archive } from './archive.js'
-import type { DocumentReading } from './document-reading.js'
 import { bullet, Lists } from './docx-lists.js'
 import { earlierFormats, type Format, readProperty, stylesOf } from './docx-styles.js'
 import { Equations } from './equation.js'
@@ -11,30 +12,31 @@ import { type Grow, sizeLimit } from './unreadable.js'
 import { type Attributes, mainPartOf, relationsOf, walk } from './xml.js'
 
 /** Deleted text, earlier formatting, a second copy of each text box, and the pronunciation above Japanese words. */
-const skip = ['del', 'moveFrom', ...earlierFormats, 'Fallback', 'rt']
+const skip = ['del', 'moveFrom', ...earlierFormats, 'tcPrChange', 'trPrChange', 'Fallback', 'rt']
 const characters = new Map(Object.entries({ tab: '\t', ptab: '\t', br: '\n', cr: '\n', noBreakHyphen: '-' }))
 /** Word allows no wider table. */
 const maxColumns = 63
 
-interface WordDocument extends DocumentReading {
+interface WordDocument {
+  readonly found: CorpusStats
   readonly path: string
   readonly styled: (format: Format) => Format
   readonly lists: Lists
   readonly grow: Grow
 }
 
-export async function textOfDocx(file: DataFile, reading: DocumentReading): Promise<string> {
+export async function textOfDocx(file: DataFile, found: CorpusStats): Promise<string> {
   const archive = await Archive.open(file)
   const main = await mainPartOf(archive)
   const related = await relationsOf(archive, main)
   const notes = ['footnotes', 'endnotes'].flatMap(
     (kind) => related.find(({ type }) => type === kind)?.path ?? [],
   )
-  const [styles, numbering] = (reading.keepsNotation ? ['styles', 'numbering'] : []).map(
+  const [styles, numbering] = ['styles', 'numbering'].map(
     (kind) => related.find(({ type, path }) => type === kind && archive.has(path))?.path,
   )
   const document: WordDocument = {
-    ...reading,
+    found,
     path: file.name,
     styled: await stylesOf(archive, styles),
     lists: await Lists.of(archive, numbering),
@@ -42,7 +44,7 @@ export async function textOfDocx(file: DataFile, reading: DocumentReading): Prom
   }
   const texts: string[] = []
   for (const part of [main, ...notes]) {
-    const reader = reading.keepsNotation ? new NotationReader(document) : new PlainReader()
+    const reader = new NotationReader(document)
     await walk(archive, part, reader)
     texts.push(reader.builder.text().trim())
   }
@@ -50,8 +52,7 @@ export async function textOfDocx(file: DataFile, reading: DocumentReading): Prom
 }
 
 /** Reads paragraphs and tables. */
-class PlainReader {
-  readonly skip: readonly string[] = skip
+abstract class PlainReader {
   readonly builder = new NotationWriter()
   /** What comes before the next text, if any follows. */
   protected gap = ''
@@ -69,9 +70,7 @@ class PlainReader {
     else if (parent === 'r') this.text(characters.get(name) ?? '', 't')
   }
 
-  text(text: string, parent?: string): void {
-    if (parent === 't' && !this.isHidden) this.write(text)
-  }
+  abstract text(text: string, parent?: string): void
 
   close(name: string): void {
     if (name === 'p') this.label = ''
@@ -99,7 +98,7 @@ interface Table {
 
 /** Also reads powers, indices, symbols, equations, list numbers and merged cells. */
 class NotationReader extends PlainReader {
-  override readonly skip = [...skip, 'tcPrChange', 'trPrChange']
+  readonly skip = skip
   readonly #equations: Equations
   readonly #tables: Table[] = []
   /** The labels of paragraphs that a text box interrupts. */

@@ -6,13 +6,12 @@ import { utf8Of } from '../formats/encoding.js'
 import { textOfHtml } from '../formats/html.js'
 import { StyleSheet } from '../formats/html-styles.js'
 import { Archive } from './archive.js'
-import type { DocumentReading } from './document-reading.js'
 import { sizeLimit, Unreadable } from './unreadable.js'
 import { elements, linked } from './xml.js'
 
 const encryption = 'META-INF/encryption.xml'
 
-export async function textOfEpub(file: DataFile, { keepsNotation }: DocumentReading): Promise<string> {
+export async function textOfEpub(file: DataFile): Promise<string> {
   const archive = await Archive.open(file)
   const chapters = await chaptersOf(archive)
   // Many books without DRM list their fonts here.
@@ -20,9 +19,8 @@ export async function textOfEpub(file: DataFile, { keepsNotation }: DocumentRead
   if (locked.some(({ URI = '' }) => chapters.has(unescaped(URI))))
     throw new Unreadable(file.name, 'is encrypted by DRM', 'get an edition without DRM, and use that file')
   const styles = new StyleSheet()
-  for (const name of keepsNotation ? archive.names : [])
-    if (/\.css$/i.test(name)) styles.add(String(await archive.read(name)))
-  const book = { path: file.name, keepsNotation, isPart: true, styles, grow: sizeLimit(file.name) }
+  for (const name of archive.names) if (/\.css$/i.test(name)) styles.add(String(await archive.read(name)))
+  const book = { path: file.name, isPart: true, styles, grow: sizeLimit(file.name) }
   const texts: string[] = []
   for (const chapter of chapters) {
     const bytes = streamOf(await archive.read(chapter))

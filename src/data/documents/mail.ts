@@ -2,12 +2,12 @@
 import PostalMime from 'postal-mime'
 import { decodeWith } from '../../base/node/text-encoding.js'
 import { sum } from '../../base/statistics.js'
+import type { CorpusStats } from '../corpus-stats.js'
 import type { DataFile } from '../data-file.js'
 import { openBytes, streamOf } from '../formats/bytes.js'
 import type { Rows } from '../formats/document.js'
 import { textOfHtml } from '../formats/html.js'
 import { mboxLine } from './detect.js'
-import type { DocumentReading } from './document-reading.js'
 import { encrypted, maxUnpackedBytes, tooLarge } from './unreadable.js'
 
 /** The maximum nesting depth of forwarded mails. Deeper ones count as attachments. */
@@ -24,10 +24,9 @@ const notation =
 export async function textOfMail(
   path: string,
   bytes: Buffer,
-  reading: DocumentReading,
+  found: CorpusStats,
   depth = 0,
 ): Promise<string> {
-  const { found, keepsNotation } = reading
   const start = bytes.toString('utf8', 0, 3) === '\ufeff' ? 3 : 0
   // The parser would write the date of a forwarded mail in this machine's language and time zone.
   const options = { forceRfc822Attachments: true }
@@ -38,10 +37,8 @@ export async function textOfMail(
     headerLines,
     attachments,
   } = await PostalMime.parse(bytes.subarray(start), options)
-  const readsHtml = text.trim() === '' || (keepsNotation && notation.test(html))
-  const shown = readsHtml
-    ? await textOfHtml(streamOf(Buffer.from(html)), { path, keepsNotation, isPart: true })
-    : ''
+  const readsHtml = text.trim() === '' || notation.test(html)
+  const shown = readsHtml ? await textOfHtml(streamOf(Buffer.from(html)), { path, isPart: true }) : ''
   const body = shown || text.trim()
   const isSealed = attachments.some(({ mimeType }) => /pgp-encrypted|pkcs7-mime/.test(mimeType))
   if ((isSealed && body === '') || body.startsWith('-----BEGIN PGP MESSAGE')) throw encrypted(path)
@@ -54,7 +51,7 @@ export async function textOfMail(
     const isForwarded = mimeType === 'message/rfc822' && disposition !== 'attachment' && !isBounce
     const inner =
       isForwarded && depth < maxForwards
-        ? await textOfMail(path, Buffer.from(content as ArrayBuffer), reading, depth + 1).catch(() => null)
+        ? await textOfMail(path, Buffer.from(content as ArrayBuffer), found, depth + 1).catch(() => null)
         : null
     if (inner === null) found.dropNoise('mail attachment', Buffer.byteLength(content))
     else texts.push(inner)
@@ -62,15 +59,15 @@ export async function textOfMail(
   return texts.join('\n\n').trim()
 }
 
-export async function* textsOfMailbox(file: DataFile, reading: DocumentReading): Rows {
+export async function* textsOfMailbox(file: DataFile, found: CorpusStats): Rows {
   for await (const message of messagesOf(file)) {
     const bytes = Buffer.from(
       message.slice(message.indexOf('\n') + 1).replace(/\n>(>*From )/g, '\n$1'),
       'latin1',
     )
     // One bad message must not cost the thousands beside it.
-    const text = await textOfMail(file.name, bytes, reading).catch(() => null)
-    if (text === null) reading.found.dropNoise('encrypted or damaged mail', bytes.length)
+    const text = await textOfMail(file.name, bytes, found).catch(() => null)
+    if (text === null) found.dropNoise('encrypted or damaged mail', bytes.length)
     else yield text
   }
 }

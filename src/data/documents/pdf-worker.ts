@@ -53,7 +53,7 @@ process.on('unhandledRejection', () => {})
 
 const reader = {
   /** Extracts the text of a PDF; null if it needs a password. */
-  async read(data: Uint8Array, keepsNotation: boolean): Promise<PdfText | null> {
+  async read(data: Uint8Array): Promise<PdfText | null> {
     allocated = 0
     fault = undefined
     const task = getDocument({
@@ -62,7 +62,8 @@ const reader = {
       useSystemFonts: true,
       useWasm: false,
       // Looking up fonts must not decode pictures, apart from the letters of bitmap fonts.
-      ...(keepsNotation && { maxImageSize: 512 * 512, disableFontFace: true }),
+      maxImageSize: 512 * 512,
+      disableFontFace: true,
     })
     try {
       const pdf = await task.promise
@@ -71,8 +72,8 @@ const reader = {
         const page = await pdf.getPage(number)
         const { items } = await page.getTextContent()
         const texts = items.filter((item) => 'str' in item)
-        if (keepsNotation) await decodeSymbols(page, texts)
-        pages.push(linesOf(texts, keepsNotation))
+        await decodeSymbols(page, texts)
+        pages.push(linesOf(texts))
         page.cleanup()
         parentPort?.postMessage({ progress: number })
       }
@@ -144,7 +145,7 @@ function withScripts(items: readonly Item[]): string {
   return builder.text()
 }
 
-function linesOf(items: readonly Item[], keepsNotation: boolean): string[] {
+function linesOf(items: readonly Item[]): string[] {
   const lines: { readonly parts: Item[]; readonly y: number }[] = []
   let isEnded = true
   for (const item of items) {
@@ -162,7 +163,7 @@ function linesOf(items: readonly Item[], keepsNotation: boolean): string[] {
   const down = gaps.filter((gap) => gap > 0).sort((a, b) => a - b)
   const usual = down[down.length >> 2]
   return lines.flatMap(({ parts }, i) => {
-    const text = (keepsNotation ? withScripts(parts) : parts.map(({ str }) => str).join('')).trim()
+    const text = withScripts(parts).trim()
     return gaps[i] > 1.3 * usual ? ['', text] : [text]
   })
 }

@@ -3,16 +3,15 @@ import { ServiceThread } from '../../base/node/thread-calls.js'
 import { UserError } from '../../base/user-error.js'
 import type { CorpusStats } from '../corpus-stats.js'
 import type { DataFile } from '../data-file.js'
-import type { DocumentReading } from './document-reading.js'
 import { unknownSymbols } from './notation.js'
 import type { PdfLimits, PdfReader, PdfText } from './pdf-worker.js'
 import { encrypted, maxUnpackedBytes, resave, tooLarge, Unreadable, wholeOf } from './unreadable.js'
 
 const recognise = 'make a copy with text recognition, for example by OCRmyPDF, and use that file'
 
-export async function textOfPdf(file: DataFile, { found, keepsNotation }: DocumentReading): Promise<string> {
+export async function textOfPdf(file: DataFile, found: CorpusStats): Promise<string> {
   const { name } = file
-  const read = await inTurn(file, keepsNotation)
+  const read = await inTurn(file)
   if (read === null) throw encrypted(name)
   const written = read.pages.filter((lines) => lines.length > 0)
   const pages = written.filter((lines) => !isGarbled(lines.join('')))
@@ -109,13 +108,13 @@ let idle: NodeJS.Timeout | undefined
 let previous: Promise<unknown> = Promise.resolve()
 
 /** Queues a PDF for the thread. Files are read one at a time, so that a crash affects only the one that caused it. */
-function inTurn(file: DataFile, keepsNotation: boolean): Promise<PdfText | null> {
-  const result = previous.then(() => inThread(file, keepsNotation))
+function inTurn(file: DataFile): Promise<PdfText | null> {
+  const result = previous.then(() => inThread(file))
   previous = result.catch(() => {})
   return result
 }
 
-async function inThread(file: DataFile, keepsNotation: boolean): Promise<PdfText | null> {
+async function inThread(file: DataFile): Promise<PdfText | null> {
   const data = new Uint8Array(await wholeOf(file))
   clearTimeout(idle)
   if (thread === undefined || thread.hasEnded)
@@ -127,7 +126,7 @@ async function inThread(file: DataFile, keepsNotation: boolean): Promise<PdfText
   const slow = new Error(`a page takes more than ${maxSecondsPerPage} seconds`)
   const deadline = setTimeout(() => own.close(slow), 1_000 * maxSecondsPerPage)
   try {
-    return await own.call('read', [data, keepsNotation], [data.buffer], () => deadline.refresh())
+    return await own.call('read', [data], [data.buffer], () => deadline.refresh())
   } catch (error) {
     if (error === overLimit) throw tooLarge(file.name)
     if (!own.hasEnded) throw error

@@ -1,10 +1,10 @@
 // Hands a document to the reader for its kind, each of which is loaded only when needed.
 import { quoted } from '../chat/values.js'
+import type { CorpusStats } from '../corpus-stats.js'
 import { MissingColumn } from '../data-error.js'
 import type { DataFile, DocumentKind } from '../data-file.js'
 import type { Rows } from '../formats/document.js'
 import type { Records } from '../formats/records.js'
-import type { DocumentReading } from './document-reading.js'
 import { damaged, resave, Unreadable, wholeOf } from './unreadable.js'
 
 const described: Readonly<Record<DocumentKind, string>> = {
@@ -26,12 +26,12 @@ export async function* textsOfDocument(
   file: DataFile,
   kind: DocumentKind,
   records: Records,
-  reading: DocumentReading,
+  found: CorpusStats,
 ): Rows {
   try {
-    if (kind === 'xlsx') return yield* textsOfWorkbook(file, records, reading)
-    if (kind === 'mbox') return yield* (await import('./mail.js')).textsOfMailbox(file, reading)
-    const text = await textOf(file, kind, reading)
+    if (kind === 'xlsx') return yield* textsOfWorkbook(file, records, found)
+    if (kind === 'mbox') return yield* (await import('./mail.js')).textsOfMailbox(file, found)
+    const text = await textOf(file, kind, found)
     if (text.trim() === '')
       throw new Unreadable(file.name, `is ${described[kind]} without text`, `if it shows any, ${resave}`)
     yield text
@@ -43,30 +43,26 @@ export async function* textsOfDocument(
 async function textOf(
   file: DataFile,
   kind: Exclude<DocumentKind, 'xlsx' | 'mbox'>,
-  reading: DocumentReading,
+  found: CorpusStats,
 ): Promise<string> {
   switch (kind) {
     case 'pdf':
-      return (await import('./pdf.js')).textOfPdf(file, reading)
+      return (await import('./pdf.js')).textOfPdf(file, found)
     case 'docx':
-      return (await import('./docx.js')).textOfDocx(file, reading)
+      return (await import('./docx.js')).textOfDocx(file, found)
     case 'epub':
-      return (await import('./epub.js')).textOfEpub(file, reading)
+      return (await import('./epub.js')).textOfEpub(file)
     case 'rtf':
-      return (await import('./rtf.js')).textOfRtf(file.name, await wholeOf(file), reading.keepsNotation)
+      return (await import('./rtf.js')).textOfRtf(file.name, await wholeOf(file))
     case 'mail':
-      return (await import('./mail.js')).textOfMail(file.name, await wholeOf(file), reading)
+      return (await import('./mail.js')).textOfMail(file.name, await wholeOf(file), found)
     case 'zip':
       throw new Unreadable(file.name, 'is an archive within an archive', unpack)
   }
 }
 
 /** Reads every visible sheet that has the columns. */
-async function* textsOfWorkbook(
-  file: DataFile,
-  records: Records,
-  { found, keepsNotation }: DocumentReading,
-): Rows {
+async function* textsOfWorkbook(file: DataFile, records: Records, found: CorpusStats): Rows {
   const [{ sheetsOf }, { textsOfRows }] = await Promise.all([
     import('./xlsx.js'),
     import('../formats/table.js'),
@@ -86,7 +82,7 @@ async function* textsOfWorkbook(
     const kept = records.keptColumns(row)
     return row.flatMap((name, at) => (kept.includes(name) ? at : []))
   }
-  for await (const { name, rows, uncalculated } of sheetsOf(file, { keepsNotation, columnsIn, keptIn })) {
+  for await (const { name, rows, uncalculated } of sheetsOf(file, { columnsIn, keptIn })) {
     if (rows === null) skipped.push(`${quoted(name)} is hidden`)
     if (uncalculated !== undefined) {
       const error = notCalculated(file.name, name, uncalculated.address)

@@ -77,10 +77,10 @@ interface Group {
   collect?: (text: string) => void
 }
 
-export function textOfRtf(path: string, bytes: Buffer, keepsNotation = true): string {
+export function textOfRtf(path: string, bytes: Buffer): string {
   const source = bytes.toString('latin1')
   const tokens = /\\([a-z]{1,32})(-?\d{1,10})? ?|\\'([\da-f]{2})|\\([\\{}])|\\(.)|([{}])|[^\\{}\r\n]+/gis
-  const reader = keepsNotation ? new NotationReader(path) : new PlainReader(path)
+  const reader = new NotationReader(path)
   for (let found = tokens.exec(source); found !== null; found = tokens.exec(source)) {
     const [all, word, digits, hex, literal, symbol, brace] = found
     const number = Number(digits ?? (word === 'up' || word === 'dn' ? 6 : 1))

@@ -17,7 +17,6 @@ export interface Sheet {
 }
 
 interface SheetReading {
-  readonly keepsNotation: boolean
   /** The places of the columns that are read if this row has the headings; otherwise empty. */
   readonly columnsIn: (row: Row) => readonly number[]
   /** The places of the columns, under these headings, whose cells are wanted as they are stored. */
@@ -110,8 +109,7 @@ class Runs {
 
 const storedText = (runs: readonly Run[]): string => runs.map(({ text }) => text).join('')
 
-function shownText({ keepsNotation, grow }: Workbook, runs: readonly Run[], cellFont?: string): string {
-  if (!keepsNotation) return unescaped(storedText(runs))
+function shownText({ grow }: Workbook, runs: readonly Run[], cellFont?: string): string {
   grow(bytesPerCell * runs.length)
   const builder = new NotationWriter()
   for (const { text, font = cellFont, script } of runs) builder.write(inFont(unescaped(text), font), script)
@@ -184,7 +182,6 @@ async function tableOf(book: Workbook, part: string): Promise<Omit<Sheet, 'name'
   for (const place of first < 0 ? [] : book.keptIn(rows[first]))
     for (let at = first + 1; at < rows.length; at++)
       rows[at][place] = grid.stored[at]?.get(columns[place]) ?? rows[at][place]
-  if (!book.keepsNotation) return { rows }
   fillMerged(grid, first, book.grow)
   // Headings that take two rows may be complete only now.
   const headings = findHeadings()

@@ -32,9 +32,7 @@ export async function* textsOfArrow(file: DataFile, records: Records): Rows {
       before.push(message)
       continue
     }
-    const table = orReadError(file, () =>
-      tableFromIPC([...before, message], { useBigInt: !records.usesLegacyRules }),
-    )
+    const table = orReadError(file, () => tableFromIPC([...before, message], { useBigInt: true }))
     const names = table.schema.fields.map(({ name }) => name ?? '')
     records.useSchema(
       names.filter((_, i) => 'children' in table.schema.fields[i].type),

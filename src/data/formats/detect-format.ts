@@ -11,7 +11,7 @@ import { messengerOf } from './messengers.js'
 import { isUnclosed } from './nesting.js'
 import { isTokenFileName } from './token-files.js'
 
-/** The kinds of local files to recognise, beyond those that all reader versions know. */
+/** The further kinds of files to recognise, which only a local dataset can have. */
 export interface Known {
   readonly documents?: boolean
   readonly drawings?: boolean

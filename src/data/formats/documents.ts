@@ -8,7 +8,6 @@ import { CorpusStats } from '../corpus-stats.js'
 import { dataError, emptyCorpusError, MissingColumn, noTextIn, skippedFor } from '../data-error.js'
 import type { DataFile, FileFormat } from '../data-file.js'
 import { textsOfDocument } from '../documents/read.js'
-import { type ReaderVersion, readerOf } from '../reader-versions.js'
 import { mentionsEndToken } from '../special-tokens.js'
 import type { Tokenizer } from '../tokenizer.js'
 import { type ByteStream, openBytes } from './bytes.js'
@@ -38,8 +37,6 @@ export interface Reading extends Pick<DataLayout, 'speaker' | 'noise'> {
   readonly part?: ListPart
   /** Receives what is found. */
   readonly found?: CorpusStats
-  /** Version of the rules for reading; the present one if omitted. */
-  readonly rules?: ReaderVersion
   /** The tokenizer that conversations are written for, if it is known. */
   readonly tokenizer?: Tokenizer
 }
@@ -128,8 +125,7 @@ export async function* rowsIn(file: DataFile, reading: Reading, records: Records
   if (file.since?.() === 'changed') throw unfinished(file)
 }
 
-export const dropsNoise = ({ rules, noise }: Pick<Reading, 'rules' | 'noise'>): boolean =>
-  readerOf(rules).dropsNoise && noise !== 'keep'
+export const dropsNoise = ({ noise }: Pick<Reading, 'noise'>): boolean => noise !== 'keep'
 
 function cleaned(row: Row, found: CorpusStats): Row {
   if (typeof row === 'string') return withoutNoise(row.replace(/\r\n?/g, '\n'), found)
@@ -143,20 +139,13 @@ let chat: typeof import('../chat/documents.js') | undefined
 async function documentsIn(
   row: Row,
   file: DataFile,
-  {
-    template,
-    found,
-    rules,
-    tokenizer,
-    isForTokenizer,
-    checksExport,
-  }: Reading & { readonly found: CorpusStats },
+  { template, found, tokenizer, isForTokenizer, checksExport }: Reading & { readonly found: CorpusStats },
 ): Promise<readonly DocumentPart[]> {
   if (typeof row === 'string') {
     const hasText = row.trim() !== ''
     found.row(hasText)
     if (!hasText) return []
-    const quotesEnd = tokenizer && readerOf(rules).quotesEndToken && mentionsEndToken(tokenizer, row)
+    const quotesEnd = tokenizer && mentionsEndToken(tokenizer, row)
     return [{ ...wholeDocument(row.replace(/\r\n?/g, '\n')), ...(quotesEnd && { quotesEnd }) }]
   }
   if (row instanceof UnusableConversation) {
@@ -169,9 +158,8 @@ async function documentsIn(
     template,
     tokenizer,
     found,
-    rules,
     checksExport,
-    isAsBefore: isForTokenizer || !readerOf(rules).keepsConversationsApart,
+    isForTokenizer,
   })
   if (documents.length > 0) found.row(true)
   return documents
@@ -191,15 +179,12 @@ async function* textsOf(
   file: DataFile,
   form: FileFormat,
   bytes: () => ByteStream,
-  { column, pair, speaker, part, found, rules }: Reading & { readonly found: CorpusStats },
+  { column, pair, speaker, part, found }: Reading & { readonly found: CorpusStats },
   given?: Records,
 ): Rows {
   const onColumn = (name: string) => found.readsAs(file.name, { column: name })
-  const templates = readerOf(rules).knowsLayouts
-    ? await templatesAmong([column, ...Object.values(pair ?? {})])
-    : undefined
-  const records = given ?? new Records(column, { rules, pair, templates, found, onColumn })
-  const reading = { found, keepsNotation: readerOf(rules).keepsNotation }
+  const templates = await templatesAmong([column, ...Object.values(pair ?? {})])
+  const records = given ?? new Records(column, { pair, templates, found, onColumn })
   switch (form.kind) {
     case 'text':
       return yield* conversationsOfChat(file.name, bytes(), speaker!, found)
@@ -216,7 +201,7 @@ async function* textsOf(
       return yield* textsOfValues(file, bytes(), records)
     // Loaded only when needed, because of their packages.
     case 'html':
-      yield await (await import('./html.js')).textOfHtml(bytes(), { ...reading, path: file.name })
+      yield await (await import('./html.js')).textOfHtml(bytes(), { path: file.name })
       return
     case 'table':
       return yield* (await import('./table.js')).textsOfTable(file, bytes(), form, records)
@@ -225,7 +210,7 @@ async function* textsOf(
     case 'arrow':
       return yield* (await import('./arrow.js')).textsOfArrow(file, records)
     default:
-      return yield* textsOfDocument(file, form.kind, records, reading)
+      return yield* textsOfDocument(file, form.kind, records, found)
   }
 }
 

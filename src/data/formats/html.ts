@@ -30,7 +30,6 @@ const paragraphs = new Set('blockquote h1 h2 h3 h4 h5 h6 ol p pre table ul'.spli
 
 interface HtmlReading {
   readonly path: string
-  readonly keepsNotation: boolean
   /** Whether it is a part of a book or mail, where it may be XHTML. */
   readonly isPart?: boolean
   /** What the chapters of a book share. */
@@ -40,10 +39,10 @@ interface HtmlReading {
 
 export async function textOfHtml(
   bytes: ByteStream,
-  { path, keepsNotation, isPart = false, styles, grow = sizeLimit(path) }: HtmlReading,
+  { path, isPart = false, styles, grow = sizeLimit(path) }: HtmlReading,
 ): Promise<string> {
   const page = new Page()
-  const reader = keepsNotation ? new NotationReader(page, new StyleSheet(styles), grow) : page
+  const reader = new NotationReader(page, new StyleSheet(styles), grow)
   let depth = 0
   const parser = new Parser(
     {

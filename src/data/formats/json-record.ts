@@ -36,7 +36,7 @@ export function textsOfRecord(place: RecordLocation, record: Uint8Array, records
   const parsed = parse(place, records.prepareJson(json))
   // A record may be just a string, or just the messages.
   if (typeof parsed === 'string') return [parsed]
-  const isOfMessages = !records.usesLegacyRules && Array.isArray(parsed) && records.column === usualColumn
+  const isOfMessages = Array.isArray(parsed) && records.column === usualColumn
   const value = isOfMessages && listIn(parsed) !== null ? { messages: parsed } : parsed
   const fillsFile =
     place.of !== 'element' && 2 * record.length > place.file.bytes && /\.json\b/i.test(place.file.name)
@@ -55,12 +55,9 @@ function computedRows(fields: Fields, records: Records): readonly Row[] | null {
 }
 
 function contentOf(fields: Fields, records: Records): readonly Row[] | null {
-  const pairs = () => conversationsOf(fields, records, (row) => records.pairIn(row))
-  if (!records.allowsText(Object.keys(fields))) return pairs()
   return (
-    textsOf(fields, records) ??
-    conversationsOf(fields, records, (row) => records.conversationIn(row)) ??
-    pairs()
+    (records.allowsText(Object.keys(fields)) ? textsOf(fields, records) : null) ??
+    conversationsOf(fields, records)
   )
 }
 
@@ -81,16 +78,15 @@ function textsOf(fields: Fields, records: Records): readonly Row[] | null {
 }
 
 /** The conversation in a record, or all conversations if the record is a table. */
-function conversationsOf(fields: Fields, records: Records, read: Records['pairIn']): readonly Row[] | null {
-  const found = read(fields)
+function conversationsOf(fields: Fields, records: Records): readonly Row[] | null {
+  const found = records.conversationIn(fields)
   if (found !== null && !(found instanceof UnusableConversation)) return [found]
-  const all = (tableIn(fields, records) ?? []).map(read)
+  const all = (tableIn(fields) ?? []).map((row) => records.conversationIn(row))
   return all.length > 0 && all.every((one) => one !== null) ? all : found && [found]
 }
 
-function tableIn(fields: Fields, { usesLegacyRules }: Records): readonly Fields[] | undefined {
+function tableIn(fields: Fields): readonly Fields[] | undefined {
   const { columns, data } = fields
-  if (usesLegacyRules) return isOfColumns(fields) ? rowsOf(fields) : Object.values(fields).find(areRecords)
   if (Array.isArray(columns) && areTexts(columns) && Array.isArray(data))
     return data.map((row) => Object.fromEntries(columns.map((name, i) => [name, row?.[i]])))
   const values = Object.values(fields)
@@ -132,7 +128,7 @@ function isOfColumns(fields: Fields): boolean {
  */
 function textsOfTable(fields: Fields, records: Records): readonly string[] | null {
   const { columns, data, ...others } = fields
-  const { column, usesLegacyRules } = records
+  const { column } = records
   if (Array.isArray(columns) && areTexts(columns) && Array.isArray(data)) {
     const place = records.textColumn(columns)
     const cells = place === undefined ? [1] : data.flatMap((row) => row?.[place] ?? '')
@@ -141,17 +137,13 @@ function textsOfTable(fields: Fields, records: Records): readonly string[] | nul
     return cells
   }
   const hasText = (row: unknown) => isObject(row) && fieldOf(row, column) !== undefined
-  const all = Object.values(others).filter(
-    (value) => Array.isArray(value) && value.some(usesLegacyRules ? isObject : hasText),
-  )
+  const all = Object.values(others).filter((value) => Array.isArray(value) && value.some(hasText))
   const rows = Array.isArray(data) ? data : all.length === 1 ? (all[0] as unknown[]) : Object.values(others)
   if (!rows.every(isObject) || !rows.some(hasText) || !records.allowsText(Object.keys(rows[0]))) return null
   // A conversation may have `text` in its messages or beside them. Only the log of a messenger is a table.
   const isLog = rows === fields.messages && !hasUsualRoles(rows)
-  if (!usesLegacyRules && !isLog && records.conversationIn(fields) !== null) return null
-  const texts = rows
-    .map((row) => fieldOf(row, column) ?? '')
-    .map((text) => (usesLegacyRules ? text : unformatted(text)))
+  if (!isLog && records.conversationIn(fields) !== null) return null
+  const texts = rows.map((row) => unformatted(fieldOf(row, column) ?? ''))
   if (!areTexts(texts)) return null
   for (const row of rows) records.beside(column, filledIn(row), 1, row)
   return texts
@@ -171,7 +163,7 @@ function withoutText(place: RecordLocation, fields: Fields, records: Records): E
     (field): field is [string, string] => typeof field[1] === 'string',
   )
   const names = texts.sort(([, a], [, b]) => b.length - a.length).map(([name]) => name)
-  const [row = fields] = texts.length === 0 ? (tableIn(fields, records) ?? []) : []
+  const [row = fields] = texts.length === 0 ? (tableIn(fields) ?? []) : []
   const others = Object.keys(row).filter((name) => name !== column)
   return records.missing(
     nameOf(place),

@@ -1,4 +1,4 @@
-// Decides from the names of the columns how their rows are read, from version 5 of the rules on. A layout brings
+// Decides from the names of the columns how their rows are read. A layout brings
 // a row into a form that chat/record.ts knows: it evaluates paths and templates, and resolves classes and choices.
 import { filterKeys, isObject } from '../../base/records.js'
 import type { ColumnPair } from '../../protocol/ports/corpus-summary.js'

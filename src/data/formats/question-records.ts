@@ -77,7 +77,7 @@ export class QuestionRecords extends Records {
     return this.#withCells(this.#read(row) ?? noQuestion(), fields)
   }
 
-  override pairIn(fields: Fields): Row | null {
+  override conversationIn(fields: Fields): Row | null {
     const row = this.#read(fields)
     return row === null ? null : this.#withCells(row, fields)
   }
@@ -138,7 +138,4 @@ function acceptedIn(fields: Fields): [name?: string, answers?: string[]] {
 const noQuestion = () => new UnusableConversation('the question is empty')
 
 const firstIn = (ways: readonly Records[], fields: Fields): Row | null =>
-  ways.reduce<Row | null>(
-    (found, one) => found ?? one.pairIn(fields) ?? (one.pair ? null : one.conversationIn(fields)),
-    null,
-  )
+  ways.reduce<Row | null>((found, one) => found ?? one.conversationIn(fields), null)

@@ -1,33 +1,20 @@
 // Decides what the records of a file hold, a text or a conversation, in the same way for every format.
 import type { ColumnPair } from '../../protocol/ports/corpus-summary.js'
 import { type Fields, UnusableConversation } from '../chat/conversation.js'
-import * as before from '../chat/legacy-record.js'
-import {
-  chatColumns,
-  conversationIn,
-  conversationOfPair,
-  listColumn,
-  orUnusable,
-  pairColumns,
-  questionAndAnswer,
-  unusedField,
-} from '../chat/record.js'
+import { chatColumns, listColumn, orUnusable, questionAndAnswer, unusedField } from '../chat/record.js'
 import { isBookkeeping, isEmpty, plainRow, quoted } from '../chat/values.js'
 import type { CorpusStats } from '../corpus-stats.js'
 import { MissingColumn } from '../data-error.js'
-import { currentReaderVersion, type ReaderVersion, readerOf } from '../reader-versions.js'
 import { parseCell } from './cells.js'
 import { featuresIn } from './class-names.js'
 import { columnIn, listOf, usualColumn } from './columns.js'
 import type { Row } from './document.js'
 import { type Layout, layoutFor } from './layouts.js'
 import { isMessageTree } from './message-trees.js'
-import { asOptions, likelyPair, missingOf, type Pair, pairIn, pairRemedy, usualPairIn } from './pairs.js'
+import { asOptions, likelyPair, pairRemedy } from './pairs.js'
 import type { Templates } from './selectors.js'
 
 export interface RecordsOptions {
-  /** Version of the rules for reading; the present one if omitted. */
-  readonly rules?: ReaderVersion
   /** The columns of prompts and answers, if the user named them. */
   readonly pair?: ColumnPair
   /** The parsed templates among the column options. */
@@ -39,15 +26,11 @@ export interface RecordsOptions {
 }
 
 export class Records {
-  /** Whether the reader version is below 3. Those versions recognise fewer forms of conversation. */
-  readonly usesLegacyRules: boolean
   readonly pair: ColumnPair | undefined
-  readonly #knowsHeadings: boolean
   readonly onColumn: (name: string) => void
   readonly #found: CorpusStats | undefined
   /** Why the other fields are not used, by their names: most files have the same ones in every row. */
   #latest = { key: '', why: '' }
-  readonly #rules: ReaderVersion
   readonly #templates: Templates | undefined
   #layout: { readonly key: string; readonly layout: Layout } | undefined
   #features: Fields = {}
@@ -56,14 +39,11 @@ export class Records {
   /** @param column the requested column; the default also stands for any conversation */
   constructor(
     readonly column: string,
-    { rules = currentReaderVersion, pair, templates, found, onColumn = () => {} }: RecordsOptions = {},
+    { pair, templates, found, onColumn = () => {} }: RecordsOptions = {},
   ) {
-    this.usesLegacyRules = !readerOf(rules).keepsConversationsApart
     this.pair = pair
-    this.#knowsHeadings = readerOf(rules).knowsHeadings && column === usualColumn
     this.onColumn = onColumn
     this.#found = found
-    this.#rules = rules
     this.#templates = templates
   }
 
@@ -78,9 +58,7 @@ export class Records {
     this.#features = featuresIn(metadata)
   }
 
-  /** The layout for these columns; null if the reader version predates layouts. */
-  #layoutFor(names: readonly string[]): Layout | null {
-    if (!readerOf(this.#rules).knowsLayouts) return null
+  #layoutFor(names: readonly string[]): Layout {
     const key = names.join('\0')
     const { column, pair } = this
     if (this.#layout?.key !== key)
@@ -100,33 +78,17 @@ export class Records {
 
   /** Whether a path or a template selects from these columns. */
   isComputed(names: readonly string[]): boolean {
-    return this.#layoutFor(names)?.isComputed === true
+    return this.#layoutFor(names).isComputed === true
   }
 
   /** Whether a column of text among these would be read as plain text. */
   allowsText(names: readonly string[]): boolean {
-    return (
-      this.pair === undefined &&
-      !(readerOf(this.#rules).knowsLayouts && this.column === usualColumn && isMessageTree(names))
-    )
+    return this.pair === undefined && !(this.column === usualColumn && isMessageTree(names))
   }
 
   /** The place of the column with the text. */
   textColumn(names: readonly string[]): number | undefined {
     return this.allowsText(names) ? columnIn(names, this.column) : undefined
-  }
-
-  #pairIn(names: readonly string[]): Pair | null {
-    if (this.pair !== undefined) return pairIn(names, this.pair)
-    const usual = this.#knowsHeadings ? usualPairIn(names) : null
-    return usual !== null && chatColumns(names, usualColumn).length === 0 ? usual : null
-  }
-
-  /** The conversation in the named columns, or under usual headings; null if there are none. */
-  pairIn(fields: Fields): Row | null {
-    if (readerOf(this.#rules).knowsLayouts) return this.conversationIn(fields)
-    const pair = this.#pairIn(Object.keys(fields))
-    return pair && conversationOfPair(fields, pair, this.pair !== undefined, this.#rules)
   }
 
   /**
@@ -141,8 +103,7 @@ export class Records {
     asText: { message: string; remedy: string },
     example: Fields = {},
   ): Error {
-    const layout = this.#layoutFor(names)
-    const lacks = layout !== null ? layout.missing : this.pair && missingOf(names, this.pair)
+    const lacks = this.#layoutFor(names).missing
     const asPair =
       pairRemedy(names, this.column, this.#nestedIn(example)) ??
       (lacks === undefined
@@ -168,25 +129,18 @@ export class Records {
 
   /** The columns of a table that hold a conversation or its parts; empty if they do not form a complete one. */
   chatColumns(names: readonly string[]): readonly string[] {
-    const layout = this.#layoutFor(names)
-    if (layout !== null) return layout.columns
-    const pair = this.#pairIn(names)
-    if (pair !== null) return pairColumns(names, pair, this.pair !== undefined)
-    if (this.pair !== undefined) return []
-    return (this.usesLegacyRules ? before.chatColumns : chatColumns)(names, this.column)
+    return this.#layoutFor(names).columns
   }
 
   /** The columns to read if one has text: a requested one may turn out to hold messages, which need the others. */
   textColumns(name: string, names: readonly string[]): readonly string[] {
-    if (this.usesLegacyRules || this.column === usualColumn) return [name]
+    if (this.column === usualColumn) return [name]
     return [...new Set([name, ...chatColumns(names, this.column, false)])]
   }
 
   /** The conversation in a record, or null. If the column is a path or a template, it may be a text instead. */
   conversationIn(fields: Fields): Row | null {
-    if (this.usesLegacyRules) return before.conversationIn(fields, this.column)
     const layout = this.#layoutFor(Object.keys(fields))
-    if (layout === null) return conversationIn(fields, this.column, this.#rules)
     const row = orUnusable(() => layout.read(layout.isComputed ? plainRow(fields) : fields, this.#features))
     if (typeof row === 'string') {
       this.onColumn(this.column)
@@ -204,10 +158,9 @@ export class Records {
    * @param unread the other columns of the table, if they are not among the fields
    */
   chatRow(fields: Fields, unread: readonly string[] = []): Row {
-    if (this.usesLegacyRules) return this.conversationIn(fields) ?? ''
     const row = plainRow(fields)
     if (Object.values(row).every(isEmpty)) return ''
-    const found = this.pairIn(row) ?? this.conversationIn(row)
+    const found = this.conversationIn(row)
     if (found === null) {
       const [name] = this.chatColumns(Object.keys(row))
       const remedy = 'if it has plain text, name it with --column or run.data.column'
@@ -227,7 +180,7 @@ export class Records {
   textRow(text: string, name: string, fields: Fields, unread: readonly string[] = []): Row {
     // A requested column may have lists of messages, as text or as Parquet's JSON.
     const isList = /^\s*\[\s*\{/.test(text) || Array.isArray(fields[name])
-    const isRequested = !this.usesLegacyRules && this.column !== usualColumn
+    const isRequested = this.column !== usualColumn
     if (isList && isRequested && this.conversationIn(plainRow(fields)) !== null)
       return this.chatRow(fields, unread)
     if (text.trim() !== '') this.beside(name, [...filledIn(fields), ...unread], 1, fields)

@@ -71,8 +71,7 @@ class Table {
     private readonly records: Records,
     private readonly place: number | null,
   ) {
-    const names = row.map((name) => name.trim())
-    this.#names = records.usesLegacyRules ? names : names.map(distinctName)
+    this.#names = row.map((name) => name.trim()).map(distinctName)
     this.name = place === null ? null : this.#names[place]
     this.#isSpaced = row.length > 1 && row.slice(1).every((name) => name.startsWith(' '))
   }
@@ -98,10 +97,7 @@ class Table {
 
   textOf(row: Row): Text {
     const { records, place } = this
-    const cells =
-      this.#isSpaced && place === null && !records.usesLegacyRules
-        ? row.map((cell) => withoutSpace(this.file, cell))
-        : row
+    const cells = this.#isSpaced && place === null ? row.map((cell) => withoutSpace(this.file, cell)) : row
     const fields = Object.fromEntries(this.#names.map((name, i) => [name, cells[i] ?? '']))
     if (place === null) return records.chatRow(fields)
     // With a single column, separators are part of the text.

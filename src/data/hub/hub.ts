@@ -11,7 +11,7 @@ import type { ListedFile } from './listed-file.js'
 import { rangesOf } from './ranges.js'
 import type { Waiting } from './rate-limit.js'
 import { formatReference, type HubReference, type Repository } from './reference.js'
-import { type LegacyRequest, splitsOf } from './splits.js'
+import { splitsOf } from './splits.js'
 
 type HubFile = DataFile & Required<Pick<DataFile, 'fetch'>>
 
@@ -37,7 +37,7 @@ export async function openHubDataset(
   reference: HubReference,
   place: HubEndpoint,
   fetching: Fetching,
-  request: SplitRequest | LegacyRequest = {},
+  request: SplitRequest = {},
 ): Promise<HubDataset> {
   const { dataset, part } = reference
   const repository: Repository = { type: 'dataset', name: dataset, revision: reference.revision }

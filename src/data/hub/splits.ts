@@ -2,12 +2,12 @@
 import { posix } from 'node:path'
 import picomatch from 'picomatch'
 import * as z from 'zod'
-import { type ChosenSplits, chooseSplits, listed, type SplitRequest, type Splits } from '../choose-splits.js'
+import { type ChosenSplits, chooseSplits, listed, type SplitRequest } from '../choose-splits.js'
 import { dataError } from '../data-error.js'
 import { decompressedName } from '../formats/bytes.js'
 import { asOptions } from '../formats/pairs.js'
 import { isTokenFileName } from '../formats/token-files.js'
-import { isDescription, type Part, partNamedIn } from '../parts.js'
+import { isDescription, partNamedIn } from '../parts.js'
 import type { Candidate } from '../split-names.js'
 
 const paths = z.union([z.string().transform((path) => [path]), z.array(z.string())])
@@ -43,11 +43,6 @@ interface Listed {
 
 type Placed<File> = Omit<Candidate<File>, 'hasRecords'>
 
-/** How a run with a reader version before 5 divides a dataset. Version 1 reads no CSV. */
-export interface LegacyRequest {
-  readonly withTables: boolean
-}
-
 /**
  * Divides the files of a dataset on the hub.
  *
@@ -60,10 +55,9 @@ export function splitsOf<File extends Listed>(
   files: readonly File[],
   card: unknown,
   inAddress: string | null,
-  request: SplitRequest | LegacyRequest = {},
+  request: SplitRequest = {},
 ): ChosenSplits<File> {
-  const isLegacy = 'withTables' in request
-  const part = isLegacy ? inAddress : (request.subset ?? inAddress)
+  const part = request.subset ?? inAddress
   if (inAddress !== null && part !== inAddress)
     throw dataError(
       `two subsets of ${dataset} are named, ${inAddress} and ${part}`,
@@ -73,10 +67,9 @@ export function splitsOf<File extends Listed>(
   const configuration = chosen(dataset, configurations, part)
   const isDeclared = configuration?.data_files !== undefined
   const own = filesOf(files, configuration, part)
-  const data = isDeclared ? own : dataFiles(own, !isLegacy || request.withTables)
+  const data = isDeclared ? own : dataFiles(own)
   if (data.length === 0)
     throw isDeclared ? noDeclaredFiles(dataset) : noTextIn(dataset, part, files, configurations)
-  if (isLegacy) return { ...legacySplits(data, isDeclared), unused: [] }
   return chooseSplits(
     dataset,
     data.map((one) => ({ ...one, hasRecords: true })),
@@ -146,40 +139,20 @@ const isBelow = (path: string, place: string | null): boolean =>
   place === null || path === place || path.startsWith(`${place.replace(/\/$/, '')}/`)
 
 /** Readable formats, in order of preference if several have the same number of files. */
-const tables = /\.(csv|tsv)$/i
-const formats = [/\.parquet$/i, /\.(jsonl|ndjson|json)$/i, tables, /\.txt$/i] as const
+const formats = [/\.parquet$/i, /\.(jsonl|ndjson|json)$/i, /\.(csv|tsv)$/i, /\.txt$/i] as const
 /** How libraries number the files of a dataset. */
 const sharded = /\d{5}-of-\d{5}/
 
 /** The files of a single format, because many datasets contain the same data in two. */
-function dataFiles<File extends Listed>(
-  files: readonly Placed<File>[],
-  withTables: boolean,
-): readonly Placed<File>[] {
+function dataFiles<File extends Listed>(files: readonly Placed<File>[]): readonly Placed<File>[] {
   const data = files.filter(({ file: { path } }) => !isDescription(path) && !/(^|\/)\./.test(path))
   const numbered = data.filter(({ file }) => sharded.test(file.path))
-  const readable = formats.filter((format) => withTables || format !== tables)
-  const groups = readable.map((format) =>
+  const groups = formats.map((format) =>
     (numbered.length > 0 ? numbered : data).filter(({ path }) => format.test(decompressedName(path))),
   )
   const most = Math.max(...groups.map(({ length }) => length))
   if (most === 0) return data.filter(({ path }) => isTokenFileName(path))
   return groups.find(({ length }) => length === most)!
-}
-
-/** If no files are named as training data, everything that is not held out is used. */
-function legacySplits<File extends Listed>(
-  files: readonly Placed<File>[],
-  isDeclared: boolean,
-): Splits<File> {
-  const of = (part: Part | null) =>
-    files
-      .filter(({ file, declared = 'train' }) => partNamedIn(isDeclared ? declared : file.path) === part)
-      .map(({ file }) => file)
-  const [train, validation, test, other] = [of('train'), of('validation'), of('test'), of(null)]
-  const own = train.length > 0 ? train : other
-  if (own.length > 0) return { train: own, heldOut: validation.length > 0 ? validation : test }
-  return { train: [...validation, ...test], heldOut: [] }
 }
 
 const noDeclaredFiles = (dataset: string): Error =>

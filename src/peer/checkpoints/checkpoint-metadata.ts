@@ -1,7 +1,6 @@
 // Builds the metadata of a checkpoint, which describes the model, tokenizer and origin of its parameters.
 import type { RunId, Version } from '../../base/ids.js'
 import { chatml, chatmlFor } from '../../data/chat/chatml.js'
-import { readerOf } from '../../data/reader-versions.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import { portableModel } from '../../training/model/custom/load.js'
@@ -46,7 +45,6 @@ export function templateOfRun(
   { run, data }: MetadataSource['genesis'],
   tokenizer: Tokenizer | null,
 ): string | undefined {
-  const defaultTemplate =
-    tokenizer && readerOf(data.rules ?? 1).usesSpecialTokens ? chatmlFor(tokenizer) : chatml
+  const defaultTemplate = tokenizer ? chatmlFor(tokenizer) : chatml
   return run.data.template ?? (data.learned === 'answers' ? defaultTemplate : undefined)
 }

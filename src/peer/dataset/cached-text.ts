@@ -10,6 +10,7 @@ import { bytesOfToken, hasWideTokens } from '../../base/tokens.js'
 import { type Corpus, readCorpus } from '../../data/corpus.js'
 import type { CorpusListener, CorpusSource } from '../../data/corpus-source.js'
 import type { DataFile } from '../../data/data-file.js'
+import { readerStamp } from '../../data/manifest.js'
 import { type SplitOptions, splitInto } from '../../data/split.js'
 import { summarize } from '../../data/summary.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
@@ -33,8 +34,6 @@ export interface CachedText {
 export interface TextOptions extends SplitOptions {
   readonly data: DataLayout & Pick<DataConfig, 'corpus' | 'template' | 'heldOut'>
   readonly tokenizer: Tokenizer
-  /** The version of the rules by which its files are read. */
-  readonly rules: number
 }
 
 /** Tokens that have not been used for this long are removed. */
@@ -80,7 +79,7 @@ export async function cachedText(
 
 function keyOf(
   { train, heldOut, revision }: CorpusSource,
-  { data, tokenizer, rules, context }: TextOptions,
+  { data, tokenizer, context }: TextOptions,
 ): string {
   const facts = (files: readonly DataFile[]) =>
     files.map(({ name, bytes, changed = 0 }) => [name, bytes, changed])
@@ -88,7 +87,7 @@ function keyOf(
   const text = canonicalJson({
     files: [facts(train), facts(heldOut)],
     revision,
-    rules,
+    readerStamp,
     column,
     share,
     context,

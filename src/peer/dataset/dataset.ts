@@ -14,18 +14,16 @@ import {
   silentListener,
 } from '../../data/corpus-source.js'
 import { usualColumn } from '../../data/formats/columns.js'
-import { asReadBy, legacyTokenizer, withoutBos } from '../../data/legacy-reader.js'
-import { dataManifest, manifestDifference, nameOfTokens } from '../../data/manifest.js'
+import { dataManifest, manifestDifference, nameOfTokens, readerStamp } from '../../data/manifest.js'
 import { openRunTokenizer, openTokenizer } from '../../data/open-tokenizer.js'
 import { checkReadable } from '../../data/readable-share.js'
-import { currentReaderVersion, type ReaderVersion, readerOf } from '../../data/reader-versions.js'
 import { openSamples } from '../../data/samples/open-samples.js'
 import { openSharded } from '../../data/sharded-corpus.js'
-import { splitCorpus } from '../../data/split.js'
+import { type SplitOptions, splitCorpus } from '../../data/split.js'
 import type { FoundSource } from '../../data/stream/survey.js'
 import { summarize, summarizePart } from '../../data/summary.js'
 import { textCacheFolder } from '../../data/text-builder.js'
-import type { Tokenizer } from '../../data/tokenizer.js'
+import { overrideTokenizer, type Tokenizer } from '../../data/tokenizer.js'
 import { sampleConversations } from '../../protocol/inner/conversations.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
@@ -70,8 +68,6 @@ export const tokensToShow = ({ train, heldOut, stream }: TokenSplit): Tokens =>
   openTokens(heldOut.length > 0 || stream !== undefined ? heldOut : train)
 
 export interface LoadOptions {
-  /** The version of the rules for reading text that applied when the run was founded. */
-  readonly rules?: ReaderVersion
   /** The folder that stores the tokens of large texts. */
   readonly texts?: string
   /** That of the run, if it exists already; `none` if the text is only looked at. */
@@ -92,28 +88,23 @@ export async function loadDataset(
   run: RunConfig,
   corpus: string,
   listener = silentListener,
-  {
-    rules = currentReaderVersion,
-    texts = textCacheFolder(process.env),
-    packing: known,
-    mayStream = false,
-  }: LoadOptions = {},
+  { texts = textCacheFolder(process.env), packing: known, mayStream = false }: LoadOptions = {},
 ): Promise<Dataset> {
   const looks: CorpusSummary[] = []
   const read = await readDataset(
     run,
     corpus,
     { ...listener, found: (look) => looks.push(look) },
-    { rules, texts, mayStream },
+    { texts, mayStream },
   )
   const { ensureShard } = read
-  if (readerOf(rules).refusesUnreadable && known !== 'none') looks.forEach(checkReadable)
-  if (!read.tokens.masksPrompts || !readerOf(rules).keepsConversationsApart || known === 'none') {
+  if (known !== 'none') looks.forEach(checkReadable)
+  if (!read.tokens.masksPrompts || known === 'none') {
     for (const look of looks) listener.found?.(look)
     return read
   }
   const model = known === undefined ? run.model : { ...run.model, context: known.context }
-  const first = fitConversations({ ...run, model }, read.tokens, ensureShard === undefined, rules)
+  const first = fitConversations({ ...run, model }, read.tokens, ensureShard === undefined)
   const resplit = ensureShard === undefined ? holdOutAnother(read.tokens, first.packing) : null
   if (resplit !== null)
     listener.warn(
@@ -125,7 +116,7 @@ export async function loadDataset(
     ...read.manifest,
     ...(resplit && dataManifest({ ...resplit, heldOutBy }, read.tokenizer)),
   }
-  const fit = resplit === null ? first : fitConversations({ ...run, model }, resplit, true, rules)
+  const fit = resplit === null ? first : fitConversations({ ...run, model }, resplit, true)
   const look = withTooLong(looks[0], fit, run)
   const part = ensureShard === undefined ? tokens.train : tokens.heldOut
   const answers =
@@ -134,7 +125,6 @@ export async function loadDataset(
   const packing = known ?? {
     ...fit.packing,
     ...(answers === 'labels' && { labels: true as const }),
-    ...(readerOf(rules).shufflesConversations && { shuffled: true as const }),
   }
   listener.found?.({ ...look, conversations: { train: packing.conversations, heldOut: packing.heldOut } })
   return {
@@ -150,7 +140,7 @@ async function readDataset(
   run: RunConfig,
   corpus: string,
   listener: CorpusListener,
-  { rules, texts, mayStream }: Required<Omit<LoadOptions, 'packing'>>,
+  { texts, mayStream }: Required<Omit<LoadOptions, 'packing'>>,
 ): Promise<Dataset> {
   const { data, model } = run
   await loadCustomModel(model)
@@ -159,40 +149,49 @@ async function readDataset(
     const source = corpus === builtinName ? 'the built-in data' : corpus
     return { tokens: samples, tokenizer: null, manifest: dataManifest(samples, null), source }
   }
-  const given = asReadBy(rules, await openRunTokenizer(data))
-  const present = readerOf(rules).usesSpecialTokens ? given : withoutBos(given)
+  const tokenizer = await openRunTokenizer(data)
+  const parts = { heldOut: data.heldOut, shards: data.shards, context: predictionsOf(model) }
+  if (corpus === builtinName) return builtinDataset(tokenizer, parts, listener)
   const sources: FoundSource[] = []
   const named = mayStream && !existsSync(corpus) ? sourcesOf(corpus) : [{ corpus, weight: 1 }]
-  for (const source of corpus === builtinName ? [] : named) {
-    const found = await corpusSource({ ...data, corpus: source.corpus, mayStream }, listener, rules, present)
+  for (const source of named) {
+    const found = await corpusSource({ ...data, corpus: source.corpus, mayStream }, listener, tokenizer)
     sources.push({ ...source, files: data.heldOut === 0 ? withoutTestSet(found) : found })
   }
-  const files = sources.at(0)?.files ?? null
-  if (files !== null && mayStream && suitsStreaming(run, sources)) {
-    const streamed = await newStream({ ...run, data: { ...data, corpus } }, sources, present, listener)
+  const [{ files }] = sources
+  if (mayStream && suitsStreaming(run, sources)) {
+    const streamed = await newStream({ ...run, data: { ...data, corpus } }, sources, tokenizer, listener)
     if (streamed !== null) return streamed
   }
-  // Runs on the built-in text use the first rules, and record a later version only if that gives them BOS.
-  const tokenizer = files === null || !readerOf(rules).decodesFiles ? legacyTokenizer(present) : present
-  if (files !== null && (data.tokens !== undefined || isTooLarge(files.train)))
-    return datasetOfShards({ ...data, corpus }, files, tokenizer, listener, rules)
-  const parts = { heldOut: data.heldOut, shards: data.shards, context: predictionsOf(model) }
-  if (files !== null && isLarge(files.train)) {
-    const options = { ...parts, data: { ...data, corpus }, tokenizer, rules }
+  if (data.tokens !== undefined || isTooLarge(files.train))
+    return datasetOfShards({ ...data, corpus }, files, tokenizer, listener)
+  if (isLarge(files.train)) {
+    const options = { ...parts, data: { ...data, corpus }, tokenizer }
     const { tokens, content, look } = await cachedText(files, options, listener, texts)
     listener.found?.(look)
-    const manifest = withRevision(dataManifest(tokens, tokenizer, content), files.revision)
-    return { tokens, tokenizer, manifest: { ...manifest, ...readBy(rules) }, source: corpus }
+    const manifest = ofFiles(dataManifest(tokens, tokenizer, content), files)
+    return { tokens, tokenizer, manifest, source: corpus }
   }
-  const opened = files === null ? builtinCorpus() : await readCorpus(files, { ...data, corpus }, listener)
-  const { source, revision } = opened
+  const opened = await readCorpus(files, { ...data, corpus }, listener)
   const tokens = await splitCorpus(opened, tokenizer, parts, listener.tokenizing)
-  if (files !== null) listener.found?.(summarize(opened, tokenizer, tokens, files))
+  listener.found?.(summarize(opened, tokenizer, tokens, files))
+  return { tokens, tokenizer, manifest: ofFiles(dataManifest(tokens, tokenizer), files), source: corpus }
+}
+
+/** Every piece of the built-in text is encoded like the start of a text. Its manifest has a stamp if there is a BOS. */
+async function builtinDataset(
+  given: Tokenizer,
+  parts: SplitOptions,
+  listener: CorpusListener,
+): Promise<Dataset> {
+  const tokenizer = overrideTokenizer(given, { encode: (text) => given.encode(text) })
+  const corpus = builtinCorpus()
+  const tokens = await splitCorpus(corpus, tokenizer, parts, listener.tokenizing)
   const manifest = {
-    ...withRevision(dataManifest(tokens, tokenizer), revision),
-    ...((files !== null || tokenizer.startOfText !== undefined) && readBy(rules)),
+    ...dataManifest(tokens, tokenizer),
+    ...(given.startOfText !== undefined && { rules: 8 }),
   }
-  return { tokens, tokenizer, manifest, source }
+  return { tokens, tokenizer, manifest, source: corpus.source }
 }
 
 /** A test set is still excluded from training, because `skein eval` uses it. */
@@ -205,11 +204,6 @@ const withoutTestSet = (files: CorpusSource): CorpusSource => ({
   ],
 })
 
-const readBy = (rules: ReaderVersion): Pick<DataManifest, 'rules'> => (rules === 1 ? {} : { rules })
-
-/** The version of the rules for reading a run's dataset; a run that records none reads by the legacy rules. */
-export const readerVersionOf = ({ rules }: DataManifest): ReaderVersion => rules ?? 1
-
 /**
  * The shape of the run's tokens or samples, found without reading any text.
  *
@@ -221,8 +215,11 @@ export async function dataShape(run: RunConfig): Promise<DataShape> {
   return (await loadDataset(run, run.data.corpus)).tokens
 }
 
-const withRevision = (manifest: DataManifest, revision: string | null): DataManifest =>
-  revision === null ? manifest : { ...manifest, revision }
+const ofFiles = (manifest: DataManifest, { revision }: CorpusSource): DataManifest => ({
+  ...manifest,
+  ...(revision !== null && { revision }),
+  rules: readerStamp,
+})
 
 /** The tokens of a dataset that is read in parts have to fit in memory. */
 const maxTokensInParts = 2 ** 32
@@ -233,7 +230,6 @@ async function datasetOfShards(
   files: CorpusSource,
   tokenizer: Tokenizer,
   listener: CorpusListener,
-  rules: ReaderVersion,
 ): Promise<Dataset> {
   const { corpus, column = usualColumn, tokens: wanted = usualTokens } = data
   if (wanted > maxTokensInParts)
@@ -260,9 +256,8 @@ async function datasetOfShards(
   listener.found?.(summarizePart({ source: corpus, found, bytes }, tokenizer, tokens, files))
   const byShards = { heldOut: nameOfTokens([openTokens(tokens.heldOut)]) }
   const manifest = {
-    ...withRevision(dataManifest(tokens, tokenizer, content), files.revision),
+    ...ofFiles(dataManifest(tokens, tokenizer, content), files),
     byShards,
-    ...readBy(rules),
   }
   const canServe = async (shard: number) => {
     await ensureShard(shard)

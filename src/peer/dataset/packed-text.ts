@@ -3,7 +3,6 @@
 import { openTokens } from '../../base/node/token-file.js'
 import { isStart } from '../../base/tokens.js'
 import { dataError } from '../../data/data-error.js'
-import { type ReaderVersion, readerOf } from '../../data/reader-versions.js'
 import { joined } from '../../data/tokenize.js'
 import { sequencesIn } from '../../protocol/inner/conversations.js'
 import { type Fit, fitRows } from '../../protocol/inner/row-size.js'
@@ -36,21 +35,13 @@ export function fitConversations(
   run: Run,
   { train, heldOut }: Pick<TokenSplit, 'train' | 'heldOut'>,
   isRead = true,
-  rules?: ReaderVersion,
 ): Fit {
   const { model, inner } = run
   const least = predictionsOf(model)
   const most = model.context ?? Math.max(least, Math.min(maxUnasked, maxContext(run)))
   // A site recomputes its row size at every start, so the result must stay the same.
   const trims = run.adapter !== undefined && run.data?.at !== 'home'
-  const cutsOutliers = !readerOf(rules).keepsOutliers
-  const wishes = {
-    contexts: [least, most],
-    batch: inner.batch,
-    packs: packs(model),
-    trims,
-    cutsOutliers,
-  } as const
+  const wishes = { contexts: [least, most], batch: inner.batch, packs: packs(model), trims } as const
   return fitRows(isRead ? openTokens(train) : { unread: train.length }, openTokens(heldOut), wishes)
 }
 
@@ -96,7 +87,7 @@ export function packingToMeasure(
     warn(
       `The longest conversation has ${fit.tooLong.longest} tokens, but the model was trained with a context of ${trained}. Expect a higher loss beyond that; an export of the model is limited to that context.`,
     )
-  return { ...fit.packing, shuffled: true }
+  return fit.packing
 }
 
 const measuredAtOnce = 8

@@ -5,7 +5,6 @@ import { UserError } from '../../base/user-error.js'
 import { builtinName } from '../../data/corpus.js'
 import type { CorpusListener } from '../../data/corpus-source.js'
 import { dataError } from '../../data/data-error.js'
-import type { ReaderVersion } from '../../data/reader-versions.js'
 import { defaultSiteSteps, type SiteDataset } from '../../protocol/outer/site-shares.js'
 import { isFineTune } from '../../protocol/recipe/choices.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
@@ -30,7 +29,6 @@ export async function loadOwnText(
   written: RunConfig,
   listener?: CorpusListener,
   texts?: string,
-  rules?: ReaderVersion,
 ): Promise<FittedText> {
   const { corpus } = written.data
   if (corpus === ownFile || corpus === builtinName) throw noOwnText()
@@ -40,7 +38,7 @@ export async function loadOwnText(
     'data.shards': 1,
     ...(choosesSteps && { 'data.homeSteps': defaultSiteSteps }),
   })
-  const dataset = await loadDataset(whole, corpus, listener, { texts, rules })
+  const dataset = await loadDataset(whole, corpus, listener, { texts })
   const [tokens, least] = [dataset.tokens.train.length, leastTokensOf(written)]
   if (tokens < least)
     throw dataError(

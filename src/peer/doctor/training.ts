@@ -6,11 +6,10 @@ import { sum } from '../../base/statistics.js'
 import { tokensFrom } from '../../base/tokens.js'
 import type { SplitRequest } from '../../data/choose-splits.js'
 import { builtinName, isTooLarge } from '../../data/corpus.js'
-import { hubDataset, silentListener, splitRequest } from '../../data/corpus-source.js'
+import { hubDataset, silentListener } from '../../data/corpus-source.js'
 import { writeToCache } from '../../data/hub/cache.js'
 import { isHubReference } from '../../data/hub/reference.js'
 import { openTokenizer } from '../../data/open-tokenizer.js'
-import { currentReaderVersion } from '../../data/reader-versions.js'
 import { needsWide } from '../../data/tokenizer.js'
 import { supportsMuon as isDecoder } from '../../protocol/inner/muon-work.js'
 import { allocateRecords } from '../../protocol/inner/sample-records.js'
@@ -23,7 +22,7 @@ import { openTrainer } from '../../training/engine/threads/thread-trainer.js'
 import { baseBytes, baseLayout } from '../../training/model/adapters/base-layout.js'
 import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
 import { architectureOf, type DataShape } from '../../training/model/kinds.js'
-import { checkDataset, loadDataset, readerVersionOf } from '../dataset/dataset.js'
+import { checkDataset, loadDataset } from '../dataset/dataset.js'
 import { noOwnText } from '../dataset/site-dataset.js'
 import { blockCacheBytes } from '../dataset/stream/block-cache.js'
 import { isMissingHere } from '../join/local-text.js'
@@ -133,9 +132,7 @@ export async function examineCorpus(
     tell({ about: 'corpus', state: { kind: 'from-members', tokens } })
     return { tokens, data: genesis.data }
   }
-  const rules = genesis === null ? currentReaderVersion : readerVersionOf(genesis.data)
-  if (isHubReference(text.path))
-    return examineHub(text.path, splitRequest(run.data, rules), genesis, tell, watch)
+  if (isHubReference(text.path)) return examineHub(text.path, run.data, genesis, tell, watch)
   if (genesis?.data.tokenizer !== undefined) {
     const why = "the run's tokenizer is fetched from members when this peer joins"
     tell({ about: 'skipped', names: ['corpus'], why })
@@ -152,7 +149,6 @@ export async function examineCorpus(
         text.path,
         { ...silentListener, found },
         {
-          rules,
           packing: isOwn ? undefined : genesis?.data.packing,
           texts: textsBeside(join(folder, 'run')),
           mayStream: genesis === null && !isOwn,
@@ -183,7 +179,7 @@ export async function examineCorpus(
 /** Looks up a dataset without fetching it. */
 async function examineHub(
   corpus: string,
-  splits: SplitRequest | null,
+  splits: SplitRequest,
   genesis: Genesis | null,
   tell: OnFact,
   watch: WithProgress,

@@ -11,13 +11,7 @@ import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { corpusReports } from '../dataset/corpus-reports.js'
-import {
-  checkDataset,
-  type Dataset,
-  datasetOfTokens,
-  loadDataset,
-  readerVersionOf,
-} from '../dataset/dataset.js'
+import { checkDataset, type Dataset, datasetOfTokens, loadDataset } from '../dataset/dataset.js'
 import {
   type CorpusFetch,
   corpusFileFromMembers,
@@ -74,7 +68,6 @@ export async function localText(
     unfitted({ ...run, data: own }, genesis),
     options.resume ? listener : refusingIdleLayout(listener),
     textsBeside(folder),
-    readerVersionOf(manifest),
   )
 }
 
@@ -139,7 +132,6 @@ async function commonText(
   try {
     const listener = { ...corpusReports(reporter, stop), hasOtherSource: path === everywhere }
     const dataset = await loadDataset(run, path, listener, {
-      rules: readerVersionOf(manifest),
       packing: manifest.packing,
       texts: options.checkedStage === undefined ? textsBeside(folder) : groupPaths(folder).cache,
     })

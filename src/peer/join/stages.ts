@@ -5,7 +5,6 @@ import { randomBytes } from 'node:crypto'
 import { fromHex, toHex } from '../../base/hex.js'
 import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
-import { readerOf } from '../../data/reader-versions.js'
 import { verifySignature } from '../../network/admission/signatures.js'
 import type { Member } from '../../protocol/core/ledger/ledger.js'
 import { type Roster, usesIn } from '../../protocol/core/ledger/tickets.js'
@@ -47,8 +46,8 @@ export function asNextStage(
 }
 
 /** Stages that agree in this put each example on the same side. Other columns would give a row another hash. */
-const splitRuleOf = ({ run, data: { heldOutBy, rules } }: Genesis): string =>
-  canonicalJson([heldOutBy?.rule ?? null, readerOf(rules ?? 1).holdsOutByHash, layoutOf(run.data)])
+const splitRuleOf = ({ run, data: { heldOutBy } }: Genesis): string =>
+  canonicalJson([heldOutBy?.rule ?? null, layoutOf(run.data)])
 
 /** No ticket has the hash of a later stage, so without a signature any member could make one up. */
 export const isSignedByFounder = (genesis: Genesis): boolean =>

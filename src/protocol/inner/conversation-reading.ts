@@ -35,7 +35,7 @@ export function readConversations(train: Tokens, heldOut: Tokens, packing: Packi
     return Array.from({ length: rows }, (_, row) => epochs.row(position * rows + row))
   }
   const validationRows = (batches: number): Sequence[][] => {
-    if (packing.shuffled && batches !== allBatches) {
+    if (batches !== allBatches) {
       // Adjacent examples of a sorted file are similar, so a few unshuffled rows would miss most labels.
       atRandom ??= packIntoRows(
         heldOut,
@@ -62,7 +62,7 @@ export function readConversations(train: Tokens, heldOut: Tokens, packing: Packi
       }),
     heldOut: (most, batches) => {
       const all = validationRows(batches)
-      const takesAll = packing.shuffled && all.length <= most * batches
+      const takesAll = all.length <= most * batches
       const { count, rowsIn, place } = heldOutRows(all.length, most, takesAll ? allBatches : batches)
       const conversationsAt = (batch: number) =>
         read(

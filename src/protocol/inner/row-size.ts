@@ -15,8 +15,6 @@ export interface RowPreferences {
   readonly packs: boolean
   /** Whether a step skips padding, so that rows need not be filled to the length of the longest conversation. */
   readonly trims?: boolean
-  /** Whether rare long conversations are truncated to save time, as in the runs of earlier releases. */
-  readonly cutsOutliers?: boolean
 }
 
 export interface Fit {
@@ -98,11 +96,11 @@ export function fitRows(
 /** Chooses a context length that fits every conversation. It does not grow for rare ones that exceed the limit anyway. */
 function chooseContext(
   sequences: readonly Sequence[],
-  { contexts: [minimum, limit], cutsOutliers }: RowPreferences,
+  { contexts: [minimum, limit] }: RowPreferences,
 ): number {
   const lengths = Int32Array.from(sequences, ({ untruncatedLength }) => untruncatedLength - 1).sort()
   const bound = Math.max(preferredMaxSlots, 2 * lengths[Math.floor(0.99 * lengths.length)])
-  const needed = lengths.findLast((length) => length <= (cutsOutliers ? bound : Math.max(bound, limit))) ?? 0
+  const needed = lengths.findLast((length) => length <= Math.max(bound, limit)) ?? 0
   return needed <= minimum ? minimum : Math.min(limit, roundUp(needed, 32))
 }
 

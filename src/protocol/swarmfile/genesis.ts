@@ -27,10 +27,7 @@ const packingSchema = z.strictObject({
   heldOut: z.number().int().nonnegative().describe('Conversations that are held out.'),
   answerTokens: count.describe('Targets in a conversation, on average.'),
   labels: z.literal(true).optional().describe('Set if the answers are labels from a small set.'),
-  shuffled: z
-    .literal(true)
-    .optional()
-    .describe('Set if a validation that cannot measure all held-out conversations takes a random sample.'),
+  shuffled: z.literal(true).optional().describe('Has no effect, except on the id of a run that has it.'),
   rows: count.describe('Number of packed rows in one epoch.'),
   row: z
     .strictObject({ slots: count, targets: count })
@@ -74,12 +71,7 @@ const dataManifestSchema = z.strictObject({
     })
     .optional()
     .describe('Set if the dataset is streamed. `content` is then the hash of the list of its files.'),
-  rules: z
-    .literal([2, 3, 4, 5, 6, 7, 8])
-    .optional()
-    .describe(
-      'Version of the rules for reading its files. By default the first rules, which take text byte for byte.',
-    ),
+  rules: count.optional().describe('Stamp of the reader that made the tokens from the files.'),
   tokenBytes: z
     .literal(4)
     .optional()

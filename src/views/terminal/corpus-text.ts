@@ -16,8 +16,7 @@ export function textLines(
   isVerbose = false,
 ): readonly string[] {
   const { source, documents, trainTokens, heldOutTokens, warnings, isPart, learned } = look
-  // The first rules for reading count neither texts nor formats.
-  const texts = isPart || documents === 0 ? '' : `${several(documents, 'document')}; `
+  const texts = isPart ? '' : `${several(documents, 'document')}; `
   const formats = look.files.length === 0 ? '' : ` (${formatsOf(look)})`
   return [
     look.sources === undefined

@@ -19,7 +19,6 @@ describe('The beginning of an answer', () => {
       'Who?;<think>«</think>Geese.;»',
       'Who?;</think>Geese.;Why?;<think>«</think>Wind.;»',
     ])
-    assert.deepEqual(await read({ template, rules: 5 }), ['Who?;«</think>Geese.;»Why?;«</think>Wind.;»'])
   })
 })
 
@@ -46,16 +45,6 @@ describe('The end of an answer', () => {
   it('is that whitespace if there is no such token', async () => {
     assert.deepEqual(await read({ template: endingWith('\\n\\n') }), [
       'u:Who?\n\na:«Geese.\n\n»u:Why?\n\na:«Wind.\n\n»',
-    ])
-  })
-
-  it('includes all that follows it in a run that reads by the second rules', async () => {
-    assert.deepEqual(await read({ template: endingWith('<end>\\n'), rules: 2 }), [
-      'u:Who?<end>\na:«Geese.<end>\n»u:Why?<end>\na:«Wind.<end>\n\n»',
-    ])
-    assert.deepEqual(await read({ template: endingWith('<end>\\n', '<eos>'), rules: 2 }), [
-      'u:Who?<end>\na:«Geese.<end>\n<eos>\n\n»',
-      'u:Who?<end>\na:Geese.<end>\nu:Why?<end>\na:«Wind.<end>\n<eos>\n\n»',
     ])
   })
 })

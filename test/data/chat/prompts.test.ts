@@ -11,7 +11,7 @@ import { CorpusStats } from '../../../src/data/corpus-stats.js'
 import type { Reading } from '../../../src/data/formats/documents.js'
 import { AnswerStream } from '../../../src/data/text-stream.js'
 import { joined, markedTokens } from '../../../src/data/tokenize.js'
-import { overrideTokenizer, type Tokenizer } from '../../../src/data/tokenizer.js'
+import type { Tokenizer } from '../../../src/data/tokenizer.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
 import { ggufTokenizer } from '../../../src/data/tokenizers/gguf.js'
 import { toolTemplate } from '../../peer/pretrained/model-folder.js'
@@ -33,11 +33,6 @@ describe('The text before an answer', () => {
       texts: ['user:Short! Who?;assistant:«Geese.;»'],
       account: [],
     }))
-
-  it('stays as it was in a stored run', async () =>
-    assert.deepEqual((await read(late, [system('Short! '), ...chat], { rules: 5 })).texts, [
-      'user:«Who?;assistant:Geese.;»',
-    ]))
 
   it('opens the reasoning if the prompt does, and the answer closes it', async () =>
     assert.deepEqual((await read(plain.replace("assistant:'", "assistant:<think>'"), chat)).texts, [
@@ -90,17 +85,12 @@ describe('The tokens before an answer', () => {
       fc.assert(law, { numRuns: 40 })
     })
 
-  it('decide whether it begins with a space, except in a stored run', () => {
+  it('decide whether it begins with a space', () => {
     const tokenizer = sentencePiece('phi')
-    const firstOf = (one: Tokenizer) =>
-      tokensOf([user('b'), assistant('a')] as Message[], one)[0].find((token) => token >= 0)!
-    const { tokens } = ggufTokenizer(tokenizer)
-    assert.deepEqual(
-      [tokenizer, overrideTokenizer(tokenizer, { encodesPartsAlone: true })].map(
-        (one) => tokens[firstOf(one)],
-      ),
-      ['▁a', 'a'],
-    )
+    const first = tokensOf([user('b'), assistant('a')] as Message[], tokenizer)[0].find(
+      (token) => token >= 0,
+    )!
+    assert.equal(ggufTokenizer(tokenizer).tokens[first], '▁a')
   })
 })
 

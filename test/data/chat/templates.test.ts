@@ -4,6 +4,7 @@ import { Template } from '@huggingface/jinja'
 import fc from 'fast-check'
 import { UserError } from '../../../src/base/user-error.js'
 import { chatml } from '../../../src/data/chat/chatml.js'
+import { render } from '../../../src/data/chat/jinja/sandbox.js'
 import { ChatTemplate } from '../../../src/data/chat/template.js'
 import { CorpusStats } from '../../../src/data/corpus-stats.js'
 import { assistant, jsonLines, markedIn, user } from './marked.js'
@@ -102,7 +103,7 @@ describe('A chat template', () => {
     const law = fc.property(value, (expression) => {
       const source = `{{ ${expression} }}`
       assert.equal(
-        outcome(() => new ChatTemplate(source, true).write(messages)),
+        outcome(() => render(new Template(source), { messages })),
         outcome(() => new Template(source).render({ messages })),
       )
     })
@@ -121,11 +122,14 @@ describe('A chat template', () => {
     )
   })
 
-  for (const rules of [2, 3] as const)
-    it(`ends the reading after a few conversations that it is stopped on, by rules ${rules}`, async () => {
+  for (const isForTokenizer of [false, true])
+    it(`ends the reading after a few conversations that it is stopped on${isForTokenizer ? ', for a tokenizer' : ''}`, async () => {
       const found = new CorpusStats()
       const chats = jsonLines(...Array.from({ length: 1_000 }, () => ({ messages })))
-      await assert.rejects(markedIn('a.jsonl', chats, { template: endless, found, rules }), /is stopped/)
+      await assert.rejects(
+        markedIn('a.jsonl', chats, { template: endless, found, isForTokenizer }),
+        /is stopped/,
+      )
       assert.equal(found.overLimit, 6)
     })
 

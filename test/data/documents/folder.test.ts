@@ -1,8 +1,6 @@
 // A folder of notes: what `skein data` says of it, and that stored runs still get their tokens from it.
 import assert from 'node:assert/strict'
-import { silentListener } from '../../../src/data/corpus-source.js'
 import { loadDataset } from '../../../src/peer/dataset/dataset.js'
-import { loadOwnText } from '../../../src/peer/dataset/site-dataset.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { answer } from '../../cli/answers.js'
 import { withFiles } from '../files.js'
@@ -45,7 +43,7 @@ describe('A folder of notes', () => {
       assert.match(stdout, /documents +10; 4\.\d+ kB.*--noise keep\n$/s)
     }))
 
-  it('gives a stored run neither a document that it took for a copy, nor a refusal', () =>
+  it('is refused if much of it cannot be read', () =>
     withFiles(
       {
         'a.txt': 'The geese flew south. '.repeat(40),
@@ -55,18 +53,7 @@ describe('A folder of notes', () => {
       },
       async (corpus) => {
         const run = runSchema.parse({ model: { preset: 'nano' }, data: { corpus, shards: 1 } })
-        const { manifest } = await loadDataset(run, corpus, silentListener, { rules: 7 })
-        assert.equal(manifest.trainTokens + manifest.heldOutTokens, 881)
         await assert.rejects(loadDataset(run, corpus), /2 of the 4 files/)
       },
     ))
-
-  it('gives a stored run the tokens that it began with, also a private one', () =>
-    withFiles(notes, async (corpus) => {
-      // As computed by the last release with these rules.
-      const content = '9ce2732c01d8f40468c696d838f9386c2d6d7ea1a297dec12a39b925b40cf3f4'
-      const run = runSchema.parse({ model: { preset: 'nano' }, data: { corpus, shards: 1 } })
-      assert.equal((await loadDataset(run, corpus, silentListener, { rules: 3 })).manifest.content, content)
-      assert.equal((await loadOwnText(run, silentListener, undefined, 3)).dataset.manifest.content, content)
-    }))
 })

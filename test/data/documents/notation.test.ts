@@ -32,8 +32,7 @@ const rtf = (body: TemplateStringsArray) =>
 const pdf = (content: string) => pdfOf([deflateSync(`BT /F 12 Tf 20 700 Td ${content} ET`)])
 const smaller = (text: string, rise: number) => `/F 8 Tf ${rise} Ts (${text}) Tj /F 12 Tf 0 Ts`
 
-/** With the text that version 4 of the rules gives, which stored runs depend on. */
-const cases: Readonly<Record<string, readonly [content: string | Buffer, text: string, before: string]>> = {
+const cases: Readonly<Record<string, readonly [content: string | Buffer, text: string]>> = {
   'powers.docx': [
     word(
       run('10'),
@@ -47,7 +46,6 @@ const cases: Readonly<Record<string, readonly [content: string | Buffer, text: s
       run('nd', raised),
     ),
     '10^(0.5) H₂O m³ 2nd',
-    '100.5 H2O m3 2nd',
   ],
   'symbols.docx': [
     word(
@@ -57,7 +55,6 @@ const cases: Readonly<Record<string, readonly [content: string | Buffer, text: s
       '<r><sym font="Wingdings" char="F0FC"/></r>',
     ),
     'μg Ω ≤✓',
-    'g W £',
   ],
   'equation.docx': [
     word(
@@ -65,22 +62,18 @@ const cases: Readonly<Record<string, readonly [content: string | Buffer, text: s
       `<sub>${run('i')}</sub><sup/><e><sSup><e><d><e>${run('i+1')}</e></d></e><sup>${run('2')}</sup></sSup></e></nary></oMath>`,
     ),
     '3 1/(2a)=∑_i (i+1)²',
-    '312a=ii+12',
   ],
   'levels.docx': [
     word(...[0, 1, 2, 1, 0, 1].map((depth) => paragraph(inList(1, depth)))),
     '1. x\n\n1a) x\n\n- x\n\n1b) x\n\n2. x\n\n2a) x',
-    '- x\n\n'.repeat(6).trim(),
   ],
   'restart.docx': [
     word(paragraph(`${inList(1)}<rPr><del/></rPr>`, ''), ...[1, 2, 3, 3].map((id) => paragraph(inList(id)))),
     '1. x\n\n2. x\n\n1. x\n\n2. x',
-    '- x\n\n'.repeat(4).trim(),
   ],
   'headings.docx': [
     word((paragraph(inList(4)) + paragraph(set({ pStyle: 'Heading' }))).repeat(2)),
     'Part XLIX x\n\n49.1 x\n\nPart L x\n\n50.2 x',
-    '- x\n\nx\n\n- x\n\nx',
   ],
   'merged.docx': [
     word(
@@ -88,58 +81,41 @@ const cases: Readonly<Record<string, readonly [content: string | Buffer, text: s
       `<tr><tc>${paragraph(inList(1), '')}</tc>${cell('c')}${cell('', '<vMerge/>')}</tr></tbl>`,
     ),
     'a\t\tb\n1.\tc\tb',
-    'a\tb\n\tc',
   ],
-  'powers.rtf': [rtf`10{\super\up0 -6} H\sub 2\nosupersub O m\up 3\plain .`, '10⁻⁶ H₂O m³.', '10-6 H2O m3.'],
+  'powers.rtf': [rtf`10{\super\up0 -6} H\sub 2\nosupersub O m\up 3\plain .`, '10⁻⁶ H₂O m³.'],
   'symbols.rtf': [
     rtf`{\f3 m\'b4\u-3987?}g {\field{\*\fldinst SYMBOL 87 \\f "Symbol"}{\fldrslt\f3}}{\field{\*\fldinst PAGE}{\fldrslt 1}}`,
     'μ×μg Ω1',
-    'm´\uf06dg 1',
   ],
   'equation.rtf': [
     rtf`A {\mmath{\*\moMath{\md{\mdPr{\mbegChr [}}{\me{\mf{\mnum{\mr 1}}{\mden{\mr 2}}}}}}{\mmathPict{\pict 00}}}`,
     'A [1/2)',
-    'A',
   ],
-  'steps.rtf': [
-    rtf`{\listtext\pard\plain 1.\tab}a\par{\pntext\f3\'b7\tab}{\*\pn{\pntxtb x}}b`,
-    '1. a\n- b',
-    'a\nb',
-  ],
+  'steps.rtf': [rtf`{\listtext\pard\plain 1.\tab}a\par{\pntext\f3\'b7\tab}{\*\pn{\pntxtb x}}b`, '1. a\n- b'],
   'merged.rtf': [
     rtf`T\par\trowd\clvmgf\cellx1\cellx2\intbl a\cell b\cell\row\cell c\cell\trowd\clvmrg\cellx1\cellx2\row`,
     'T\na\tb\na\tc',
-    'T\na\tb\n\tc',
   ],
   'powers.html': [
     '<html>10<sup>&minus;6</sup> e<sup>x<sup>2</sup></sup> C<sub>n</sub>H x<sub>i + 1</sub> 2<sup>n</sup> A<sup>®</sup> B<sup>[1]</sup> 5<sup>o</sup>C',
     '10⁻⁶ e^(x²) C_(n)H x_(i + 1) 2^n A® B[1] 5°C',
-    '10−6 ex2 CnH xi + 1 2n A® B[1] 5oC',
   ],
   'styles.html': [
     '<html><style>/* } */.a{vertical-align:super}</style><font face="Symbol">m</font>m<i class="b a">2</i> O<i style="vertical-align: sub">3</i>',
     'μm² O₃',
-    'mm2 O3',
   ],
   'equation.html': [
     '<html><math><mfrac> <msup><mi>x</mi><mn>2</mn></msup><msqrt><mn>3</mn></msqrt></mfrac><annotation>TeX</annotation></math><i class="katex-html">x</i>',
     'x²/(√3)',
-    'x23TeXx',
   ],
-  'accent.html': [
-    '<html><math><mo>sin</mo><mover><mi>y</mi><mo>&#x302;</mo></mover></math>',
-    'sin y\u0302',
-    'siny\u0302',
-  ],
+  'accent.html': ['<html><math><mo>sin</mo><mover><mi>y</mi><mo>&#x302;</mo></mover></math>', 'sin y\u0302'],
   'steps.html': [
     '<html><ol start=3><li>a<ul><li>b</ul><li><li>c<ol type=i reversed><li>d<li>e</ol><li value=9><p>f</ol><ol style="list-style:none"><li>g',
     '3. a\n\nb\n\n5. c\n\nii. d\ni. e\n\n9. f\n\ng',
-    'a\n\nb\n\nc\n\nd\ne\n\nf\n\ng',
   ],
   'merged.html': [
     '<html><table><tr><td rowspan=2 colspan=2>a<td>b<td rowspan=0>c<tr><td>d<tr><td>e</table>',
     'a b c\na d c\ne c',
-    'a b c\nd\ne',
   ],
   'powers.epub': [
     epubOf({
@@ -147,28 +123,24 @@ const cases: Readonly<Record<string, readonly [content: string | Buffer, text: s
       'book/a.html': '10<span class="up">6</span>',
     }),
     'First\n\n10⁶',
-    'First\n\n106',
   ],
   'powers.eml': [
     'Subject: A\nContent-Type: multipart/alternative; boundary=b\n\n--b\n\n106\n--b\nContent-Type: text/html\n\n10<sup>6</sup>\n--b--\n',
     'A\n\n10⁶',
-    'A\n\n106',
   ],
   'powers.pdf': [
     pdf(
       `${smaller('14', 4)} (C 10) Tj ${smaller('6', 4)} ( H) Tj ${smaller('2', -2)} (O) Tj ${smaller('1', 0)} (.) Tj 300 0 Td ${smaller('7', 4)}`,
     ),
     '¹⁴C 10⁶ H₂O1. 7',
-    '14C 106 H2O1. 7',
   ],
-  'symbols.pdf': [pdf('(Then add 5 ) Tj /S 12 Tf (m) Tj /F 12 Tf (g) Tj'), 'Then add 5 μg', 'Then add 5 g'],
+  'symbols.pdf': [pdf('(Then add 5 ) Tj /S 12 Tf (m) Tj /F 12 Tf (g) Tj'), 'Then add 5 μg'],
 }
 
 describe('The notation of a document', () => {
-  for (const [name, [content, text, before]] of Object.entries(cases))
-    it(`is kept, except in older runs: ${name}`, async () => {
+  for (const [name, [content, text]] of Object.entries(cases))
+    it(`is kept: ${name}`, async () => {
       assert.deepEqual(await read(name, content), { text, warnings: '' })
-      assert.equal((await read(name, content, 4)).text, before)
     })
 
   it('gives a warning if a symbol is unknown', async () => {

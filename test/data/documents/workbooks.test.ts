@@ -13,8 +13,8 @@ const zero = formula('<v>0</v>')
 const fromLibrary = { 'xl/workbook.xml': '<sheet name="one" r:id="one"/><calcPr fullCalcOnLoad="1"/>' }
 
 /** The messages of all conversations, without the bytes that mark what is learned. */
-async function messages(book: Buffer, rules?: 4): Promise<string> {
-  const { text } = await read('a.xlsx', book, rules)
+async function messages(book: Buffer): Promise<string> {
+  const { text } = await read('a.xlsx', book)
   return [...text.replace(/\ufffd/g, '').matchAll(/\n(.*)<\|im_end/g)].map(([, message]) => message).join(' ')
 }
 
@@ -24,7 +24,6 @@ describe('A workbook', () => {
       one: sheet('', 'Question|Answer', 'a|x', '', 'b', 'c', 'd|y', 'e') + merged('B3:B5', 'B7:XFD1048576'),
     })
     assert.equal(await messages(book), 'a x b x d y e y')
-    assert.equal(await messages(book, 4), 'a x d y')
   })
 
   it('makes no examples of merged headings and titles', async () => {
@@ -44,7 +43,6 @@ describe('A workbook', () => {
     for (const book of [bookOf(zero, fromLibrary), bookOf(formula('<v/>')), bookOf(formula('', 'str'))])
       await assert.rejects(messages(book), /never calculated, such as B2 in the sheet `one`/)
     await assert.rejects(messages(xlsxOf({ one: sheet(formula('')) })), /never calculated, such as A1/)
-    assert.equal(await messages(bookOf(zero, fromLibrary), 4), 'a 0')
   })
 
   it('accepts results that are really 0 or empty, and formulas that are not read', async () => {
@@ -68,6 +66,5 @@ describe('A workbook', () => {
         '<fonts><font/><font><name val="Wingdings"/></font></fonts><cellXfs><xf fontId="0"/><xf fontId="1"/></cellXfs>',
     })
     assert.equal((await read('a.xlsx', book)).text, '10⁶ μ\n\n10⁶ μ\n\n✓')
-    assert.equal((await read('a.xlsx', book, 4)).text, '106 m\n\n106 m\n\nü')
   })
 })

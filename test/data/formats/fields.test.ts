@@ -260,18 +260,6 @@ describe('A record', () => {
     assert.deepEqual([account.length, account[0]], [13, '38 conversations: other reasons'])
   })
 
-  it('is read as before in a run that began with the second rules', async () => {
-    const record = {
-      system: 'Be a sailor.',
-      label: false,
-      messages: [talk[0], assistant('Geese.', { weight: 0 })],
-    }
-    for (const name of ['a.jsonl', 'a.csv', 'a.parquet', 'a.arrow'])
-      assert.deepEqual((await accountOf(name, formats[name](record), { rules: 2 })).texts, [
-        'user:Who?;assistant:«Geese.;\n\n»',
-      ])
-  })
-
   it('of any content is a conversation, a reason, or nothing', () => {
     const key = fc.constantFrom(
       ...'messages prompt chosen output history system tools label role from content parts tool_calls function name arguments type text mapping message children parent'.split(

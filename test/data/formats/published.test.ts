@@ -189,14 +189,4 @@ describe('A published dataset', () => {
         leftOut,
       )
     })
-
-  it('is read as before in a run that began with the fourth rules', async () => {
-    const before = {
-      'cais/mmlu/all': [turn('Who?', '1')],
-      'HuggingFaceH4/ultrafeedback_binarized': [plain, `user:Who?;${plain}`],
-      'OpenAssistant/oasst1': datasets['OpenAssistant/oasst1'].rows.map(({ text }) => `«${text}\n\n»`),
-    }
-    for (const [name, texts] of Object.entries(before))
-      await assertRead(saved(datasets[name].rows, datasets[name].features), { rules: 4 }, texts)
-  })
 })

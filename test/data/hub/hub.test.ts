@@ -181,14 +181,9 @@ describe('The files of a dataset', () => {
     return [train, heldOut].map((own) => own.map(({ path }) => path))
   }
 
-  it('may be tables, which the legacy rules do not read', () => {
+  it('may be tables', () => {
     const paths = ['data/train.csv', 'data/test.csv', 'notes.txt']
     assert.deepEqual(splits(paths), [['data/train.csv'], ['data/test.csv']])
-    const before = splitsOf('geese/stories', files(...paths), {}, null, { withTables: false })
-    assert.deepEqual(
-      before.train.map(({ path }) => path),
-      ['notes.txt'],
-    )
   })
 
   it('are those that its card names', () => {

@@ -3,7 +3,6 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { corpusSource, documentReader, silentListener } from '../../../src/data/corpus-source.js'
-import { currentReaderVersion } from '../../../src/data/reader-versions.js'
 import { passageReader } from '../../../src/data/stream/passages.js'
 import { sectionsByShard, sectionsOf } from '../../../src/data/stream/sections.js'
 import { ShardReader } from '../../../src/data/stream/shard-reader.js'
@@ -57,14 +56,12 @@ export async function openStream(corpus: string, settings: Settings = {}) {
     tokenizer = byteTokenizer,
     column,
   } = settings
-  const rules = currentReaderVersion
   const found = await Promise.all(
     sourcesOf(corpus).map(async (source) => ({
       ...source,
       files: await corpusSource(
         { corpus: source.corpus, column, mayStream: true },
         silentListener,
-        rules,
         tokenizer,
       ),
     })),
@@ -78,7 +75,7 @@ export async function openStream(corpus: string, settings: Settings = {}) {
     passagesOf: passageReader({
       tokenizer,
       reading,
-      documents: documentReader({}, rules, tokenizer),
+      documents: documentReader({}, tokenizer),
       ids: source.ids,
       open: localFiles(found[i].corpus),
     }),

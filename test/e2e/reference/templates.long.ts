@@ -125,7 +125,7 @@ function trainOn({ messages, tools }: Chat, template: string | undefined, tokeni
   const found = new CorpusStats()
   const documents = documentsOfChat(
     { messages, tools, column: '' },
-    { template, tokenizer, found, isAsBefore: false, checksExport: true },
+    { template, tokenizer, found, checksExport: true },
   )
   const tokens = documents
     .slice(-1)

@@ -55,7 +55,7 @@ describe('A large text', () => {
           documentStarts: [0],
           source: path,
           heldOut: null,
-          rules: 5,
+          holdsOutByHash: true,
           revision: null,
           found: new CorpusStats(),
         },
@@ -78,7 +78,7 @@ describe('A large text', () => {
       await writeFile(corpus, `text,colour,size\n${'A goose,grey,large\n'.repeat(40)}`)
       const contentFor = async (answerColumn: string) => {
         const data = { corpus, heldOut: 0.1, promptColumn: 'text', answerColumn }
-        const options = { data, tokenizer: byteTokenizer, rules: 4, heldOut: 0.1, shards: 1, context: 16 }
+        const options = { data, tokenizer: byteTokenizer, heldOut: 0.1, shards: 1, context: 16 }
         return (await cachedText(await corpusSource(data, silentListener), options, silentListener, folder))
           .content
       }

@@ -5,7 +5,6 @@ import { openSplit, openTokens } from '../../../src/base/node/token-file.js'
 import { confidenceInterval } from '../../../src/base/statistics.js'
 import { idOf, type TokenArray, type TokenFile } from '../../../src/base/tokens.js'
 import { silentListener } from '../../../src/data/corpus-source.js'
-import type { ReaderVersion } from '../../../src/data/reader-versions.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
 import { loadDataset } from '../../../src/peer/dataset/dataset.js'
 import { withoutIdentity } from '../../../src/peer/dataset/site-dataset.js'
@@ -33,13 +32,13 @@ function numbersIn(tokens: TokenArray | TokenFile): number[] {
 
 const template = '{% for m in messages %}{{ m.content }};{% endfor %}'
 
-async function load(files: Record<string, string>, data: object = {}, rules?: ReaderVersion) {
+async function load(files: Record<string, string>, data: object = {}) {
   const run = runSchema.parse({ model: { context: 16 }, data: { shards: 1, template, ...data } })
   const looks: CorpusSummary[] = []
   const datasets: Awaited<ReturnType<typeof loadDataset>>[] = []
   await withFiles(files, async (folder) => {
     const listener = { ...silentListener, found: (look: CorpusSummary) => looks.push(look) }
-    datasets.push(await loadDataset(run, folder, listener, { rules, texts: join(folder, '.texts') }))
+    datasets.push(await loadDataset(run, folder, listener, { texts: join(folder, '.texts') }))
   })
   const [dataset] = datasets
   return {
@@ -82,11 +81,6 @@ describe('A validation file', () => {
     const { held, look } = await load({ 'train.jsonl': rows(range(0, 9)), 'test.jsonl': long })
     assert.deepEqual(look.validationFiles, { examples: 1_200, kept: held.length, overlap: 0 })
     assert.ok(held.length < 1_100 && held[0] < 10 && held[held.length - 1] > 1_190)
-  })
-
-  it('is still cut short in an older run', async () => {
-    const { held, dataset } = await load(files(), {}, 4)
-    assert.deepEqual([held, dataset.manifest.packing?.shuffled], [range(0, 3), undefined])
   })
 
   it('is measured whole, or by a sample of single conversations whose size is reported', async () => {
@@ -154,11 +148,7 @@ describe('Examples that are held out by their hash', () => {
 
   it('let a later stage stop early, unless an earlier one may have trained on them', async () => {
     const files = { 'a.jsonl': chats(range(0, 80)) }
-    const [usual, larger, older] = [
-      await load(files),
-      await load(files, { heldOut: 0.2 }),
-      await load(files, {}, 4),
-    ]
+    const [usual, larger] = [await load(files), await load(files, { heldOut: 0.2 })]
     const tiny = await load({ 'a.jsonl': chats(usual.train.slice(0, 3)) })
     const withFile = await load({ 'train.jsonl': chats([1, 2]), 'test.jsonl': chats([3]) })
     const stopsEarly = (...stages: Loaded[]) =>
@@ -171,7 +161,7 @@ describe('Examples that are held out by their hash', () => {
     for (const stages of [
       [usual, larger],
       [usual, tiny],
-      [older, usual, usual],
+      [larger, usual, usual],
       [withFile, usual],
       [usual, withFile],
     ])

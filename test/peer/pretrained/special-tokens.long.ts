@@ -7,14 +7,8 @@ import { openTokens } from '../../../src/base/node/token-file.js'
 import { idOf } from '../../../src/base/tokens.js'
 import { warmStartAssignments } from '../../../src/cli/options/warm-start-options.js'
 import { silentListener } from '../../../src/data/corpus-source.js'
-import type { ReaderVersion } from '../../../src/data/reader-versions.js'
 import { endsOf, plainTokens } from '../../../src/data/special-tokens.js'
-import {
-  type Dataset,
-  datasetOfTokens,
-  loadDataset,
-  readerVersionOf,
-} from '../../../src/peer/dataset/dataset.js'
+import { type Dataset, datasetOfTokens, loadDataset } from '../../../src/peer/dataset/dataset.js'
 import { openSwarmFile, readSwarmFile } from '../../../src/peer/swarm-source.js'
 import { Workplace } from '../../cli/processes.js'
 import { assistant, jsonLines, user } from '../../data/chat/marked.js'
@@ -67,12 +61,7 @@ describe('Special tokens', () => {
     const chats = jsonLines(...new Array(400).fill({ messages: [user('Who?'), assistant('Me.')] }))
 
     /** @param corpus the content of a file, or null for the built-in text */
-    const loaded = (
-      model: TinyModel,
-      corpus: string | null,
-      set: readonly string[] = [],
-      rules: ReaderVersion = 3,
-    ) =>
+    const loaded = (model: TinyModel, corpus: string | null, set: readonly string[] = []) =>
       inNewFolder(async (folder) => {
         const from = await saveModel(join(folder, 'model'), model)
         const asked = { document: openSwarmFile('peers/solo.yaml'), set: ['run.model.context=64', ...set] }
@@ -82,7 +71,7 @@ describe('Special tokens', () => {
         ])
         const path = join(folder, 'corpus.jsonl')
         if (corpus !== null) await writeFile(path, corpus)
-        const dataset = await loadDataset(run, corpus === null ? 'builtin' : path, silentListener, { rules })
+        const dataset = await loadDataset(run, corpus === null ? 'builtin' : path, silentListener)
         await dataset.ensureShard?.(0, () => [])
         return { ...dataset, ofJoiner: await datasetOfTokens(run, dataset.tokens, dataset.manifest) }
       })
@@ -97,14 +86,10 @@ describe('Special tokens', () => {
         assert.match(beginning(await loaded(bosModel, texts, set)), /^(<\|bos\|>A wren\.<\|eos\|>){3}/)
       })
 
-    it('has no BOS under the earlier rules', async () => {
-      assert.doesNotMatch(beginning(await loaded(bosModel, texts, [], 2)), /<\|bos\|>/)
-    })
-
-    it('tells joiners the rules by which the built-in text got BOS, and its eos', async () => {
+    it('gives the built-in text BOS, and tells joiners its eos', async () => {
       const dataset = await loaded(bosModel, null)
       assert.match(beginning(dataset), /^<\|bos\|>/)
-      assert.deepEqual([readerVersionOf(dataset.manifest), dataset.ofJoiner.tokenizer?.endOfText], [3, 258])
+      assert.deepEqual([dataset.manifest.rules, dataset.ofJoiner.tokenizer?.endOfText], [8, 258])
     })
 
     it('ends answers with eos if the model has no token for the mark of ChatML, and has BOS once', async () => {

@@ -155,13 +155,6 @@ describe('The rows of a run on conversations', () => {
     assert.deepEqual([packing.context, tooLong.cut, tooLong.lost], [3136, 0, 1])
   })
 
-  it('do not grow for outliers in a stored run, which counts them as truncated or lost', () => {
-    const { packing, tooLong } = fitted([...many, chat(0, 20, 3000), chat(1, 2000)], { cutsOutliers: true })
-    assert.equal(packing.context, 160)
-    assert.deepEqual(tooLong, { of: 203, cut: 1, lost: 1, longest: 3120 })
-    assert.equal(packing.conversations, 201)
-  })
-
   it('get more epochs for a smaller dataset and shorter answers, unless the epochs are given', () => {
     const planEpochs = (steps: number, answerTokens?: number, adapter?: object) =>
       epochPlanOf(runSchema.parse({ adapter }), steps, { answerTokens })

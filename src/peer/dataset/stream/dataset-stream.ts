@@ -2,6 +2,7 @@
 
 import type { PeerId } from '../../../base/ids.js'
 import { bytesOfToken, type TokenArray } from '../../../base/tokens.js'
+import { readerStamp } from '../../../data/manifest.js'
 import type { Tokenizer } from '../../../data/tokenizer.js'
 import { MemberBlocks } from '../../../protocol/inner/member-blocks.js'
 import { keptInMemory, type ReadBlock, TokenFeed } from '../../../protocol/inner/token-feed.js'
@@ -53,7 +54,7 @@ export class DatasetStream {
   start(folder: string): void {
     const options = {
       ...formatOf(this.manifest),
-      dataset: `${this.manifest.content} ${this.manifest.stream.blockTokens}`,
+      dataset: `${this.manifest.content} ${this.manifest.stream.blockTokens} ${readerStamp}`,
     }
     this.#read = cachedBlocks(folder, this.source.read, options)
     if (!(this.source instanceof MemberBlocks)) this.source.start()

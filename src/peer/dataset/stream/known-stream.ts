@@ -12,7 +12,6 @@ import { UserError } from '../../../base/user-error.js'
 import { hubDataset, silentListener } from '../../../data/corpus-source.js'
 import { isHubReference, withoutRevision } from '../../../data/hub/reference.js'
 import { openRunTokenizer } from '../../../data/open-tokenizer.js'
-import { currentReaderVersion } from '../../../data/reader-versions.js'
 import { type FileList, maxFileListBytes, parseFileList } from '../../../data/stream/file-list.js'
 import { isCopyOf } from '../../../data/stream/source-files.js'
 import { MemberBlocks } from '../../../protocol/inner/member-blocks.js'
@@ -122,13 +121,10 @@ export async function knownStream(
     reporter.note(
       "This machine cannot read the run's dataset: fetching the tokens it needs from members. To use a local copy instead, pass its path with --corpus.",
     )
-  const {
-    rules = currentReaderVersion,
-    stream: { blockTokens },
-  } = manifest
+  const { blockTokens } = manifest.stream
   const places = sourcesOf(corpus ?? '').map((source) => source.corpus)
   const source = isReadable
-    ? new ReaderThreads({ data, rules, fileList, places, blockTokens }, (message) => reporter.warn(message))
+    ? new ReaderThreads({ data, fileList, places, blockTokens }, (message) => reporter.warn(message))
     : new MemberBlocks(mesh, formatOf(manifest), setTimeout)
   const stream = new DatasetStream(source, manifest, fileList)
   return streamedDataset(

@@ -6,8 +6,7 @@ import { UserError } from '../../../base/user-error.js'
 import { isLarge, isTooLarge } from '../../../data/corpus.js'
 import type { CorpusListener, CorpusSource } from '../../../data/corpus-source.js'
 import { usualColumn } from '../../../data/formats/columns.js'
-import { dataManifest, nameOfTokens } from '../../../data/manifest.js'
-import { currentReaderVersion } from '../../../data/reader-versions.js'
+import { dataManifest, nameOfTokens, readerStamp } from '../../../data/manifest.js'
 import { fileListBytes } from '../../../data/stream/file-list.js'
 import { HasConversations } from '../../../data/stream/passages.js'
 import { type FoundSource, surveyDataset } from '../../../data/stream/survey.js'
@@ -102,7 +101,7 @@ export async function newStream(
   const manifest = {
     ...dataManifest(split, tokenizer, contentName(fileList)),
     ...(sources.length === 1 && revision !== null && { revision }),
-    rules: currentReaderVersion,
+    rules: readerStamp,
     stream,
   }
   const [train, validation, leftOut] = [
@@ -116,7 +115,7 @@ export async function newStream(
     sources: shares,
   })
   const places = sources.map(({ corpus }) => corpus)
-  const setup = { data, rules: manifest.rules, fileList, places, blockTokens: stream.blockTokens }
+  const setup = { data, fileList, places, blockTokens: stream.blockTokens }
   const threads = new ReaderThreads(setup, (message) => listener.warn(message))
   return streamedDataset(
     new DatasetStream(threads, manifest, fileList),

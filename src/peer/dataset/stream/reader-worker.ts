@@ -5,7 +5,6 @@ import type { UserError } from '../../../base/user-error.js'
 import { documentReader } from '../../../data/corpus-source.js'
 import { usualColumn } from '../../../data/formats/columns.js'
 import { openRunTokenizer } from '../../../data/open-tokenizer.js'
-import type { ReaderVersion } from '../../../data/reader-versions.js'
 import { parseFileList } from '../../../data/stream/file-list.js'
 import { passageReader } from '../../../data/stream/passages.js'
 import { type Section, sectionsByShard } from '../../../data/stream/sections.js'
@@ -16,7 +15,6 @@ import type { DataConfig } from '../../../protocol/swarmfile/data-schema.js'
 
 export interface ReaderSetup {
   readonly data: DataConfig
-  readonly rules: ReaderVersion
   readonly fileList: Uint8Array
   /** The path of each source on this machine. It is not needed for those on the hub. */
   readonly places: readonly string[]
@@ -30,11 +28,11 @@ export type ReaderNotice =
 
 const tell = (notice: ReaderNotice): void => parentPort?.postMessage({ notice } satisfies Report)
 
-async function openReader({ data, rules, fileList, places, blockTokens }: ReaderSetup): Promise<ShardReader> {
+async function openReader({ data, fileList, places, blockTokens }: ReaderSetup): Promise<ShardReader> {
   const list = parseFileList(fileList)
   const tokenizer = await openRunTokenizer(data)
   const reading = { column: data.column ?? usualColumn, template: data.template }
-  const documents = documentReader(data, rules, tokenizer)
+  const documents = documentReader(data, tokenizer)
   const waiting = (cause: string | null) => tell({ waiting: cause })
   const listener = { waiting, warn: waiting, fetching: () => {} }
   const sources = list.sources.map((source, i) => {

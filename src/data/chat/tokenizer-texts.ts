@@ -1,11 +1,11 @@
-// Writes conversations by version 2 of the rules for reading, so that runs started with it keep the same tokens.
+// Writes a conversation as the texts that a tokenizer is trained on, which include all that its template writes.
 import { answersIn, commonLength } from './answers.js'
 import type { Conversation } from './conversation.js'
 import { withMarks } from './loss-mask.js'
 import type { ChatTemplate } from './template.js'
 
 /** Like `markedTexts`, but everything that the template writes after an answer is learned too. */
-export function legacyChatTexts(
+export function textsForTokenizer(
   template: ChatTemplate,
   { messages, tools }: Conversation,
 ): readonly Uint8Array[] {
