@@ -6,7 +6,7 @@ import { UserError } from '../../base/user-error.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import { bytesIn } from '../capacity.js'
 import { spaceIn } from '../doctor/disk.js'
-import { earlierStages, trimStage } from '../join/stage-folders.js'
+import { earlierStages, trimStage } from '../stages/stage-folders.js'
 import { groupPaths, runPaths } from '../store/run-paths.js'
 
 const KEPT_STAGES = 3

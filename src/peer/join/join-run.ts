@@ -46,6 +46,8 @@ import { cachedBase } from '../pretrained/base-file.js'
 import { decoderOf } from '../pretrained/pretrained.js'
 import type { Reporter } from '../reporter.js'
 import { defaultCluster, runFigures, withPlan } from '../setup.js'
+import { archivedLedger, isWholeRun, previousStage } from '../stages/stage-folders.js'
+import { inheritedFrom } from '../stages/succession.js'
 import { exportNotice, repetitionNotice } from '../start-notices.js'
 import { runPaths, textsBeside } from '../store/run-paths.js'
 import {
@@ -62,8 +64,6 @@ import { localBase } from './local-base.js'
 import { localText } from './local-text.js'
 import type { Membership } from './membership.js'
 import { announceCluster, findCluster } from './placement.js'
-import { archivedLedger, isWholeRun, previousStage } from './stage-folders.js'
-import { inheritedFrom } from './stages.js'
 
 export interface JoinedRun {
   readonly run: RunId

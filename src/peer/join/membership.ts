@@ -55,10 +55,10 @@ import { encode } from '../../protocol/wire/codec.js'
 import { MAX_REVOKED } from '../../protocol/wire/fields.js'
 import { realWorld } from '../real-world.js'
 import { TicketChecks } from '../runtime/ticket-checks.js'
+import { asNextStage, isSignedByFounder, type Succession } from '../stages/succession.js'
 import type { KnownLeader } from './founding.js'
 import { refusalText } from './refusal-text.js'
 import { Revocations } from './revocations.js'
-import { asNextStage, isSignedByFounder, type Succession } from './stages.js'
 
 export interface MembershipParts {
   readonly self: KeyPair

@@ -5,7 +5,7 @@ import { sha256 } from '../../../src/base/node/sha256.js'
 import { type KeyPair, keyPairOfIdentity } from '../../../src/network/admission/signatures.js'
 import { generateIdentity } from '../../../src/network/identity.js'
 import { invite, Membership, type MembershipParts } from '../../../src/peer/join/membership.js'
-import { asNextStage, isSignedByFounder } from '../../../src/peer/join/stages.js'
+import { asNextStage, isSignedByFounder } from '../../../src/peer/stages/succession.js'
 import { usesLastVersion } from '../../../src/protocol/recipe/choices.js'
 import {
   compareStages,

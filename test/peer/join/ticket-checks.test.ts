@@ -1,8 +1,8 @@
 // Who gets a ticket's uses, and which members may say so.
 import assert from 'node:assert/strict'
 import { type PeerId, peerId } from '../../../src/base/ids.js'
-import { inheritedFrom } from '../../../src/peer/join/stages.js'
 import { TicketChecks } from '../../../src/peer/runtime/ticket-checks.js'
+import { inheritedFrom } from '../../../src/peer/stages/succession.js'
 import { leaseMs } from '../../../src/protocol/core/deadlines.js'
 import { applyEntry } from '../../../src/protocol/core/ledger/apply-entry.js'
 import { ledgerFromJson, ledgerToJson } from '../../../src/protocol/core/ledger/stored.js'

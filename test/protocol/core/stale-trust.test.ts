@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { type PeerId, peerId } from '../../../src/base/ids.js'
-import { inheritedFrom } from '../../../src/peer/join/stages.js'
+import { inheritedFrom } from '../../../src/peer/stages/succession.js'
 import { noBranch } from '../../../src/protocol/core/apart/state.js'
 import { silenceMs } from '../../../src/protocol/core/deadlines.js'
 import { applyEntry } from '../../../src/protocol/core/ledger/apply-entry.js'

@@ -10,13 +10,13 @@ import { entriesFrom, termAt } from '../../protocol/core/ledger/log.js'
 import { compareStages, type Genesis, stageOf } from '../../protocol/swarmfile/genesis.js'
 import { pruneCheckpoints } from '../checkpoints/checkpoints.js'
 import { entryCodec } from '../durable-log.js'
+import { loadGenesis, saveGenesis } from '../join/founding.js'
 import { lockPeer, waitForLock } from '../store/folder-lock.js'
 import { ReplicaLog } from '../store/replica-log.js'
 import { OF_WHOLE_RUN, type PeerPaths, peerPaths, type ReplicaPaths, runPaths } from '../store/run-paths.js'
 import { loadSnapshot } from '../store/snapshot.js'
 import { storeError } from '../store/store-error.js'
 import { listVersions } from '../store/versioned-files.js'
-import { loadGenesis, saveGenesis } from './founding.js'
 
 const namesIn = (folder: string): readonly string[] => (existsSync(folder) ? readdirSync(folder) : [])
 
