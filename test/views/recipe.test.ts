@@ -68,7 +68,17 @@ describe('What a recipe chose', () => {
 
   it('takes the place of the defaults in a report', () => {
     const config = runSchema.parse({ recipe: 'auto' })
-    const run = { run: runId('ab'.repeat(32)), name: 'trio', config, parameters: 1, resumed: false }
+    const run = {
+      run: runId('ab'.repeat(32)),
+      name: 'trio',
+      config,
+      parameters: 1,
+      cluster: 'north',
+      vocabulary: 256,
+      tokensPerStep: 100,
+      program: '0.0.0',
+      resumed: false,
+    }
     const started = at(0, 'anser', { type: 'run-started', ...run })
     const setup = setupOf([started, ...changes, validated(60, 9, 2)], null)
     assert.deepEqual([setup.recipe, setup.why], [`for the longest time, ${together}`, choice.reason])

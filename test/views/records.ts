@@ -118,6 +118,10 @@ export function runRecords(versions: number): EventRecord[] {
       name: 'trio',
       config: runSchema.parse({ stop: { versions: 12 } }),
       parameters: 370_000,
+      cluster: 'north',
+      vocabulary: 256,
+      tokensPerStep: 512,
+      program: '0.0.0',
       resumed: false,
     }),
     at(0.5, 'anser', {
@@ -216,6 +220,7 @@ export function endRecords(): EventRecord[] {
       maxStaleness: 2,
       utilisation: { anser: 0.95, branta: 0.95, cygnus: 0.95 },
       bytes: { control: 3000, gossip: 6_000_000 },
+      sentBy: {},
       interClusterBytes: 1_500_000,
     }),
   ]

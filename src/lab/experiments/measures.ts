@@ -4,7 +4,7 @@ import { mean, sum } from '../../base/statistics.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { batchesIn, type RecordOf, recordsOf, timeOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
-import { type ModelConfig, resolveModel } from '../../training/model/config.js'
+import { resolveModel } from '../../training/model/config.js'
 import { llamaLayout, resolveLlama } from '../../training/model/llama-sizes.js'
 import { layoutOf, withoutEmbeddings } from '../../training/model/parameters.js'
 import { maximum, minimum } from './statistics.js'
@@ -26,7 +26,7 @@ export interface Point {
 
 /** Steps, tokens and bytes are totals of all peers. */
 export interface Measures {
-  /** The version of skein that computed the run; null for old versions, which did not record it. */
+  /** The version of skein that computed the run; null if no peer introduced itself. */
   readonly version: string | null
   /**
    * Number of parameters of the model, and of peers that started. Both are 0 if no peer introduced
@@ -131,20 +131,7 @@ export function measuresOf(records: readonly EventRecord[], end?: End): Measures
  */
 function isLost(curve: readonly Point[], started?: RecordOf<'run-started'>): boolean {
   const { loss } = curve[curve.length - 1]
-  return loss === Infinity || loss > Math.max(curve[0].loss, lossOfGuessing(started))
-}
-
-/**
- * ln V, for V tokens or classes. Older records do not include V. For a GPT it is then derived from the sizes;
- * other kinds get 0.
- */
-function lossOfGuessing(started?: RecordOf<'run-started'>): number {
-  if (started?.vocabulary !== undefined) return Math.log(started.vocabulary)
-  const gpt = gptOf(started)
-  if (gpt === null) return 0
-  const { parameters, nonEmbedding } = sizesOf(started)
-  // There are embeddings for V tokens and T positions.
-  return Math.log((parameters - nonEmbedding) / gpt.width - gpt.context)
+  return loss === Infinity || loss > Math.max(curve[0].loss, Math.log(started?.vocabulary ?? 1))
 }
 
 function sizesOf(started?: RecordOf<'run-started'>): Pick<Measures, 'parameters' | 'nonEmbedding'> {
@@ -152,19 +139,12 @@ function sizesOf(started?: RecordOf<'run-started'>): Pick<Measures, 'parameters'
   const { model } = configOf(started)
   if (model?.kind === 'llama')
     return { parameters, nonEmbedding: withoutEmbeddings(llamaLayout(resolveLlama(model, 1))) }
-  const gpt = gptOf(started)
-  return { parameters, nonEmbedding: gpt === null ? parameters : withoutEmbeddings(layoutOf(gpt)) }
+  // The other kinds have no embeddings.
+  if (model?.kind !== 'gpt') return { parameters, nonEmbedding: parameters }
+  return { parameters, nonEmbedding: withoutEmbeddings(layoutOf(resolveModel(model, 1))) }
 }
 
 const configOf = (started?: RecordOf<'run-started'>) => (started?.config ?? {}) as Partial<RunConfig>
-
-/**
- * The sizes of a GPT that do not depend on the vocabulary; null for other kinds, which have no embeddings.
- */
-function gptOf(started?: RecordOf<'run-started'>): ModelConfig | null {
-  const { model } = configOf(started)
-  return model?.kind === 'gpt' ? resolveModel(model, 1) : null
-}
 
 /** Whether a record belongs to the run itself and not to the swarm of a cluster. */
 export const isOfRun = ({ swarm }: { readonly swarm?: string }): boolean => swarm === undefined

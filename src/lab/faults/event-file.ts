@@ -2,6 +2,7 @@
 import { createReadStream, existsSync } from 'node:fs'
 import { appendFile } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
+import { completeRecord } from '../../peer/upgrade/records.js'
 import type { FaultRecord, RecoveredRecord, RunRecord } from '../../protocol/records.js'
 
 /**
@@ -14,7 +15,7 @@ export async function readRecords(path: string): Promise<RunRecord[]> {
   if (!existsSync(path)) return records
   for await (const line of createInterface({ input: createReadStream(path) })) {
     try {
-      records.push(JSON.parse(line) as RunRecord)
+      records.push(completeRecord(JSON.parse(line)))
     } catch {
       // Cut short by a crash.
     }

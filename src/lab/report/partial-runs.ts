@@ -6,7 +6,6 @@ import type { EventRecord } from '../../protocol/core/reports.js'
 import { batchesIn, recordsOf, timeOf, trainingLossOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { isUnvalidated } from '../../views/state/held-out.js'
-import { tokensOfStep } from '../../views/state/progress.js'
 import { type End, isOfRun, workOf } from '../experiments/measures.js'
 import { maximum } from '../experiments/statistics.js'
 import { topologyOf } from './topology.js'
@@ -107,7 +106,7 @@ function endSoFar(records: readonly EventRecord[]): End {
     versions: versions('applied'),
     judged: versions('validated'),
     steps,
-    tokens: Math.round(steps * tokensOfStep(recordsOf(records, 'run-started')[0])),
+    tokens: Math.round(steps * (recordsOf(records, 'run-started')[0]?.tokensPerStep ?? 0)),
     interClusterBytes: sum(topologyOf(records).clusters.map(({ bytes }) => bytes)),
   }
 }

@@ -25,7 +25,7 @@ export async function recordsOfRun(folder: string): Promise<readonly RunRecord[]
     sessions.push(records)
   }
   const history = withoutClockSkew(sessions)
-  // Releases without a history may have begun the run.
+  // The history begins with the first session that kept one.
   const since = events.findIndex((record) => record.type === 'run-started' && record.session !== undefined)
   if (history.length === 0 || since < 0) return events
   const own = events.filter((record, at) => at < since || !belongsInHistory(record))

@@ -123,7 +123,7 @@ function subjectOfRun({ records, end, alone }: CompletedRecords, name: string): 
 /** At the end, peers on other machines tell their leader what they have sent, but not what they have received. */
 function sentBytes(records: readonly EventRecord[]): Pick<Row, 'bytesUp' | 'bytesDown' | 'leaderBytesUp'> {
   const end = recordsOf(records, 'run-finished').findLast(isOfRun)
-  const own = end?.sentBy?.[end.peer]
+  const own = end?.sentBy[end.peer]
   if (end === undefined || own === undefined) return { bytesUp: null, bytesDown: null, leaderBytesUp: null }
   return {
     bytesUp: statOf([sum(Object.values(end.bytes)) - own]),

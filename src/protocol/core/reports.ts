@@ -70,8 +70,8 @@ export type Report =
       readonly type: 'run-started'
       readonly run: RunId
       readonly name: string
-      /** The cluster that the peer belongs to; absent in records of earlier versions. */
-      readonly cluster?: string
+      /** The cluster that the peer belongs to. */
+      readonly cluster: string
       readonly config: unknown
       /** The pretrained model that the run starts from: OWNER/NAME on Hugging Face, or the name of its folder. */
       readonly base?: string
@@ -82,17 +82,18 @@ export type Report =
       /** How much of the validation set each validation measures. */
       readonly validates?: ValidationSize
       readonly parameters: number
-      /** Number of tokens or classes that a prediction chooses from; absent in records of earlier versions. */
-      readonly vocabulary?: number
-      /** Length of the training text; absent for samples, and in records of earlier versions. */
+      /** Number of tokens or classes that a prediction chooses from. */
+      readonly vocabulary: number
+      /** Length of the training text; absent for samples. */
       readonly trainTokens?: number
-      /** The tokens in a local step. This and the length of an epoch, `pass`, are absent in older records. */
-      readonly tokensPerStep?: number
+      /** The tokens in a local step. */
+      readonly tokensPerStep: number
+      /** The length of an epoch; absent if the size of the dataset is unknown. */
       readonly pass?: EpochPlan
       readonly resumed: boolean
-      /** The peer's version of skein; absent in records of earlier versions. */
-      readonly program?: string
-      /** The name of the peer's file in the run's history; absent in simulations and in older records. */
+      /** The peer's version of skein. */
+      readonly program: string
+      /** The name of the peer's file in the run's history; absent if it keeps none, as in a simulation. */
       readonly session?: string
     }
   | {
@@ -350,7 +351,7 @@ export type Report =
       /** Share of held-out samples that were classified correctly, if the data has classes. */
       readonly accuracy?: number
       readonly exact?: ExactMatch
-      /** The steps and tokens of all workers up to this version; absent in a hierarchy and in older records. */
+      /** The steps and tokens of all workers up to this version, if they are known. */
       readonly steps?: number
       readonly tokens?: number
     }
@@ -477,8 +478,8 @@ export type Report =
       readonly utilisation: Readonly<Record<string, number>>
       /** Bytes by purpose, summed over all peers. */
       readonly bytes: Readonly<Record<string, number>>
-      /** The bytes sent, by peer name; absent in older records. */
-      readonly sentBy?: Readonly<Record<string, number>>
+      /** The bytes sent, by peer name. */
+      readonly sentBy: Readonly<Record<string, number>>
       readonly interClusterBytes: number
     }
 

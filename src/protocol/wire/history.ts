@@ -104,7 +104,7 @@ const fields = {
     maxStaleness: number,
     utilisation: totals,
     bytes: totals,
-    sentBy: totals.optional(),
+    sentBy: totals,
     interClusterBytes: number,
   },
 } satisfies {

@@ -80,7 +80,7 @@ export function intervalText({ right, of }: ExactMatch): string {
   return `${low.toFixed(digits)}-${high.toFixed(digits)} %`
 }
 
-/** What follows an accuracy: ` (9 of 12 answers, 95 % CI 47-91 %)`. Empty without counts, as in older records. */
+/** What follows an accuracy: ` (9 of 12 answers, 95 % CI 47-91 %)`. Empty without counts. */
 export const countsText = (exact: ExactMatch | undefined, what = 'samples'): string =>
   exact === undefined ? '' : ` (${exact.right} of ${exact.of} ${what}, 95 % CI ${intervalText(exact)})`
 

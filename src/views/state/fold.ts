@@ -8,7 +8,6 @@ import { withAnswers } from './answers.js'
 import { neverTrainedOf } from './held-out.js'
 import { withPoint } from './loss-curve.js'
 import { changeOfPeer, isPresent, type PeerState } from './peer-state.js'
-import { tokensOfStep } from './progress.js'
 import {
   type ClusterState,
   clusterOf,
@@ -158,7 +157,7 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
           },
         }),
         parameters: record.parameters,
-        tokensPerStep: tokensOfStep(record),
+        tokensPerStep: record.tokensPerStep,
         pass: record.pass,
         resumed: state.resumed || record.resumed,
         isHierarchical: state.isHierarchical || (record.config as RunConfig | null)?.hierarchy !== undefined,
@@ -273,7 +272,7 @@ function withLeader(state: SwarmState, record: RecordOf<'leader'>): SwarmState {
 }
 
 /** Of a peer on another machine, only the leader tells that it has ended and what it sent. */
-function afterEnd(peer: PeerState, { sentBy = {} }: RecordOf<'run-finished'>): PeerState {
+function afterEnd(peer: PeerState, { sentBy }: RecordOf<'run-finished'>): PeerState {
   const sentInAll = Object.hasOwn(sentBy, peer.name) ? sentBy[peer.name] : null
   if (peer.isHere || (sentInAll === null && !isPresent(peer))) return peer
   return {

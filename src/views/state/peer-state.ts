@@ -88,7 +88,7 @@ export const unseenPeer = (name: string): PeerState => ({
 export function changeOfPeer(peer: PeerState, record: RunRecord): Partial<PeerState> | null {
   switch (record.type) {
     case 'run-started':
-      return { isHere: true, phase: 'starting', heardMs: null, cluster: record.cluster ?? peer.cluster }
+      return { isHere: true, phase: 'starting', heardMs: null, cluster: record.cluster }
     case 'listening':
       return { news: 'listening' }
     case 'engine':

@@ -1,10 +1,6 @@
 // The progress of a run towards its stop rule, and what it is waiting for before it begins.
 
 import { epochCount } from '../../protocol/recipe/epochs.js'
-import type { RecordOf } from '../../protocol/records.js'
-import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
-import { tokensPerStep } from '../../protocol/swarmfile/schedule.js'
-import { predictionsOf } from '../../training/model/config.js'
 import type { PeerState } from './peer-state.js'
 import type { SwarmState } from './swarm-state.js'
 
@@ -35,12 +31,6 @@ export function progressOf(state: SwarmState): StopProgress | null {
   const latest = state.validation.at(-1)
   if (stop.loss === undefined || latest === undefined) return null
   return { done: latest.loss, target: stop.loss, unit: 'nats', share: null }
-}
-
-/** Records of earlier versions have only the configuration. */
-export function tokensOfStep(started?: RecordOf<'run-started'>): number {
-  const { inner, model } = (started?.config ?? {}) as Partial<RunConfig>
-  return started?.tokensPerStep ?? (inner && model ? tokensPerStep(inner, predictionsOf(model)) : 0)
 }
 
 const rule = (done: number, target: number, unit: StopProgress['unit']): StopProgress => ({

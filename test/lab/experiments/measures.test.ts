@@ -79,12 +79,10 @@ describe('The measures of a run', () => {
   })
 
   it('accept a run that ends above the loss of its trained initial parameters, unless it is worse than guessing', () => {
-    const config = { model: { kind: 'gpt', preset: 'nano', context: 64 } }
     // With 256 tokens, guessing costs 5.545 nats.
-    const parameters = (256 + 64) * 32 + 25_472
     const diverged = (...losses: (number | null)[]) => {
       const [first, ...others] = madeRun({ losses })
-      return measuresOf([{ ...first, config, parameters } as EventRecord, ...others]).diverged
+      return measuresOf([{ ...first, vocabulary: 256 } as EventRecord, ...others]).diverged
     }
     assert.deepEqual([diverged(2, 1.9, 2.1), diverged(2, 5.54), diverged(2, 5.55)], [false, false, true])
     // An untrained model may start above that.

@@ -27,6 +27,10 @@ export function madeRun({ losses, secondsPerVersion = 10, steps = 20, ok = true 
       name: 'made',
       config: {},
       parameters: 1000,
+      cluster: 'north',
+      vocabulary: 100,
+      tokensPerStep,
+      program: '0.0.0',
       resumed: false,
     }),
     at(1, 'anser', {
@@ -65,6 +69,7 @@ export function madeRun({ losses, secondsPerVersion = 10, steps = 20, ok = true 
       maxStaleness: 0,
       utilisation: {},
       bytes: {},
+      sentBy: {},
       interClusterBytes: 450,
     }),
   ]

@@ -17,6 +17,10 @@ const started = (second: number, peer: string, config: unknown = null): RunRecor
     name: 'storm',
     config,
     parameters: 1,
+    cluster: 'north',
+    vocabulary: 256,
+    tokensPerStep: 100,
+    program: '0.0.0',
     resumed: false,
   })
 const leads = (second: number, peer: string, term: number): RunRecord =>
