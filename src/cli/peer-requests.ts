@@ -47,7 +47,7 @@ export async function awaitPeers(
       if (performance.now() > deadline)
         throw new UserError(
           'training',
-          `peer ${name} has not responded for ${patienceMs / 1000} s; it may be suspended, or run an older version of skein`,
+          `peer ${name} has not responded for ${patienceMs / 1000} s; it may be suspended`,
           `press Ctrl-C in its terminal, or end process ${holder.pid}${holder.where}; its last saved state is safe`,
         )
       await setTimeout(everyMs)

@@ -1,7 +1,7 @@
 // Everything that a peer stores on disk, opened and closed together.
 
 import { mkdir, readFile, rename, rm, rmdir, stat } from 'node:fs/promises'
-import { basename, dirname, join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { type PeerId, peerId } from '../base/ids.js'
 import { retryIfLocked } from '../base/node/retry-if-locked.js'
 import type { UserError } from '../base/user-error.js'
@@ -17,6 +17,7 @@ import { type HeldLog, ReplicaLog } from './store/replica-log.js'
 import { keepPrivate } from './store/run-folder.js'
 import { type PeerPaths, peerPaths, type ReplicaPaths, type RunPaths, runPaths } from './store/run-paths.js'
 import { errorCode, storeError } from './store/store-error.js'
+import { moveValidationSet } from './upgrade/validation-set.js'
 
 /** What a replica stores, opened. */
 export interface ReplicaDisk {
@@ -60,11 +61,7 @@ export class PeerDisk {
     this.#sharesEvents = await exists(this.run.events)
     this.#lock = await lockPeer(this.paths.lock, this.peer, joins)
     keepPrivate(this.run.root)
-    // Earlier releases stored this text among the checkpoints.
-    const { checkpoints, validationSet } = this.run
-    await rename(join(checkpoints, basename(validationSet)), validationSet).catch((error) => {
-      if (errorCode(error) !== 'ENOENT') throw storeError('write', validationSet, error)
-    })
+    await moveValidationSet(this.run)
     // A pause ends with its process.
     await rm(this.paths.paused, { force: true })
     // The previous owner may wake up with its journals still open. It then writes to files that nobody reads.

@@ -1,8 +1,7 @@
 // Temporary files are named after their writer, so that others can tell when one has been abandoned.
 import { pidScope } from './process-identity.js'
 
-/** Earlier releases omit the pid's scope. */
-const pattern = /\.(?:([0-9a-f]{8})-)?(\d+)-\d+\.tmp$/
+const pattern = /\.([0-9a-f]{8})-(\d+)-\d+\.tmp$/
 
 export interface Writer {
   readonly scope: string
@@ -16,5 +15,5 @@ export const temporaryName = (path: string, number: number): string =>
 /** Null if this is not the name of a temporary file. */
 export function writerOf(name: string): Writer | null {
   const found = pattern.exec(name)
-  return found && { scope: found[1] ?? pidScope(), pid: Number(found[2]) }
+  return found && { scope: found[1], pid: Number(found[2]) }
 }

@@ -5,7 +5,7 @@ import { closeToOthers } from './owner-only.js'
 
 export const userCache = (env: NodeJS.ProcessEnv): string => env.XDG_CACHE_HOME || join(homedir(), '.cache')
 
-/** A path in skein's own cache. Earlier releases left that open to other accounts, so it is closed here. */
+/** A path in skein's own cache, which this closes to other accounts. */
 export function skeinCache(env: NodeJS.ProcessEnv, ...names: string[]): string {
   const root = join(userCache(env), 'skein')
   closeToOthers(root)

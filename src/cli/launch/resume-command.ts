@@ -12,7 +12,7 @@ export function resumeArguments(folder: string, peer: string): readonly string[]
   const { given } = peerPaths(folder, peer)
   const own = loadSavedOptions(given)
   const rest = ['--resume', '--out', folder]
-  // Old run folders hold no options, and only `up` is likely to have left several peers.
+  // If the folder holds no options at all, only `up` is likely to have left several peers.
   if (own === null)
     return [existsSync(runPaths(folder).given) || peerNames(folder).length > 1 ? 'up' : 'join', ...rest]
   // `join` sets only keys without a dot.

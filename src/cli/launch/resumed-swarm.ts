@@ -2,16 +2,12 @@
 
 import { existsSync } from 'node:fs'
 import { basename, isAbsolute } from 'node:path'
-import { isDeepStrictEqual } from 'node:util'
-import { stringify } from 'yaml'
 import { UserError } from '../../base/user-error.js'
 import { loadGenesis } from '../../peer/join/founding.js'
-import { readStatus } from '../../peer/status/last-status.js'
 import { writeFileAtomically } from '../../peer/store/atomic.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
-import { isSwarmFileHere, lastingPath, readSwarmFile, readSwarmText } from '../../peer/swarm-source.js'
-import { sets } from '../../protocol/swarmfile/assignments.js'
-import type { Genesis } from '../../protocol/swarmfile/genesis.js'
+import { isSwarmFileHere, lastingPath, readSwarmFile } from '../../peer/swarm-source.js'
+import { missingSwarmFile } from '../../peer/upgrade/swarm-file.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { peerNames } from '../local-peers.js'
 import { logOwnerOf } from '../recovery-target.js'
@@ -65,7 +61,10 @@ export async function findResumedSwarm(
       'check --out, or start a new run without --resume',
     )
   }
-  const made = readyMade(folder, genesis, set) ?? (await fromFolder(folder, genesis, set))
+  const peers = await Promise.all(
+    peerNames(folder).map(async (name) => ({ name, id: await logOwnerOf(peerPaths(folder, name)) })),
+  )
+  const made = missingSwarmFile({ folder, genesis, set, peers }, describing(genesis.name, set, folder))
   await writeFileAtomically(copy, [new TextEncoder().encode(made.text)])
   tell(`${why}; ${made.note}`)
   return { file: copy, given: { ...given, options: { ...given.options, set: made.set } } }
@@ -80,57 +79,5 @@ function describing(file: string, set: readonly string[], folder: string): Swarm
   } catch (error) {
     if (error instanceof UserError) return null
     throw error
-  }
-}
-
-/** A swarm file for a run of an earlier version, which kept none. The genesis overrules its `run`. */
-interface Made {
-  readonly text: string
-  readonly set: readonly string[]
-  readonly note: string
-}
-
-/** Null unless a ready-made file has the run's name, clusters and peers. */
-function readyMade(folder: string, genesis: Genesis, set: readonly string[]): Made | null {
-  const { name, clusters } = genesis
-  const swarm = describing(name, set, folder)
-  const local = swarm?.peers.flatMap((peer) => (peer.local ? [peer.name] : [])) ?? []
-  if (!isDeepStrictEqual([swarm?.clusters, new Set(local)], [clusters, new Set(peerNames(folder))]))
-    return null
-  return { text: readSwarmText(name), set, note: `using the ready-made ${name}, which has the same peers` }
-}
-
-/** The order of the peers is lost, and so are values that refer to it. */
-const stillApplies = sets('run.model', 'run.data', 'run.stop', 'run.warmStart', 'bootstrap', 'relays')
-
-async function fromFolder(folder: string, genesis: Genesis, set: readonly string[]): Promise<Made> {
-  const { name, clusters, founder, heads = {}, run } = genesis
-  const names = peerNames(folder)
-  const owners = await Promise.all(names.map((peer) => logOwnerOf(peerPaths(folder, peer))))
-  const peers = names.map((peer) => ({
-    name: peer,
-    cluster:
-      readStatus(peerPaths(folder, peer).status)?.cluster ??
-      Object.keys(heads).find((cluster) => heads[cluster] === peer) ??
-      clusters[0].name,
-  }))
-  // The first peer of a file is the founder, wherever it is.
-  const first = peers[owners.indexOf(founder)] ?? {
-    name: `founder-${founder.slice(-6)}`,
-    cluster: clusters[0].name,
-    local: false,
-  }
-  const { model, data, recipe } = run
-  const all = [first, ...peers.filter((peer) => peer !== first)]
-  const named = new Set([...clusters.map(({ name }) => name), ...all.map(({ cluster }) => cluster)])
-  return {
-    text: stringify({
-      name,
-      run: { model, data, recipe: recipe ?? 'off' },
-      clusters: [...named].map((name) => ({ name })),
-      peers: all,
-    }),
-    set: set.filter(stillApplies),
-    note: 'using the peers in the run folder, without the addresses, speeds and links that a file may have given them',
   }
 }

@@ -18,7 +18,7 @@ import { mapSources } from '../../protocol/swarmfile/mixture.js'
 /** A swarm file and options, with absolute paths. */
 export interface SavedOptions {
   readonly file?: string
-  /** Where they were stored. Earlier versions did not say, and kept no copy of the swarm file. */
+  /** Where they were stored. Only then does a copy of the swarm file beside them belong to them. */
   readonly folder?: string
   /** `run.data.corpus` of the swarm file, which is relative to where the command was run. */
   readonly text?: { readonly written: string; readonly path: string }
@@ -35,7 +35,7 @@ const passing = new Set([
 ])
 const paths = new Set<string>(rowsThat('isPath'))
 
-/** Null if there are none, or if they are unreadable; earlier versions stored none. */
+/** Null if there are none, or if they are unreadable. */
 export function loadSavedOptions(path: string): SavedOptions | null {
   try {
     return relocated(JSON.parse(readFileSync(path, 'utf8')) as SavedOptions, resolve(dirname(path)))

@@ -53,7 +53,7 @@ export class LabFolder {
     }))
     const folder = new LabFolder(path, lock)
     await ensureFolder(folder.#runs)
-    // Earlier releases left a lab open to other accounts.
+    // A lab that was copied can be open to other accounts.
     if (isOpenToOthers(folder.#runs) && resolve(path) !== process.cwd()) closeToOthers(path)
     closeToOthers(folder.#runs)
     await sweepTemporary(path)

@@ -30,7 +30,7 @@ export const resultsSchema = z.object({
         name: z.string(),
         instruction: z.string().optional(),
         truncated: z.number(),
-        /** The answers in which the metric found nothing to score. Earlier releases did not count them. */
+        /** The answers in which the metric found nothing to score, if they were counted. */
         unread: z.number().optional(),
         scores: z.record(z.string(), z.number()),
         /** The cells of the confusion matrix that are not 0, the largest first. */

@@ -58,7 +58,7 @@ export async function holdsTheta(path: string, theta: Vector): Promise<boolean> 
 /**
  * Writes losses into the header of an existing checkpoint. A loss of null leaves the stored value unchanged.
  *
- * @returns false if the file is missing, or if an earlier release wrote it without fixed-width fields
+ * @returns false if the file is missing, or its header has no fixed-width fields for them
  */
 export async function writeLossesInPlace(
   path: string,

@@ -35,7 +35,7 @@ export function metadataOf(
     ...(template !== undefined && { template }),
     ...(specialTokens !== undefined && { specialTokens }),
     ...(frozen !== undefined && { adapted: { adapter: run.adapter, frozen } }),
-    // Earlier versions of skein did not record the base.
+    // A run that started from parameters has a base, even if its genesis does not name it.
     origin: { base: base ?? (warmStart === undefined ? undefined : {}), data },
   }
 }

@@ -17,7 +17,6 @@ import { valuesBefore, withValues } from '../../protocol/swarmfile/fitted.js'
 import {
   type DataManifest,
   type Genesis,
-  genesisDifference,
   genesisText,
   originOf,
   parseGenesis,
@@ -32,6 +31,7 @@ import { portableModel } from '../../training/model/custom/load.js'
 import { writeFileAtomically } from '../store/atomic.js'
 import type { RunPaths } from '../store/run-paths.js'
 import { errorCode } from '../store/store-error.js'
+import { runDifference } from '../upgrade/run-difference.js'
 
 /**
  * Founds a run from a swarm file. Two runs founded from the same file differ in founder and nonce.
@@ -168,7 +168,7 @@ export function withModelOfRun(genesis: Genesis, swarm: SwarmFile): SwarmFile {
 function differenceFrom(genesis: Genesis, run: RunConfig): string {
   const { stop: _, ...kept } = withValues(genesis.run, genesis.written)
   const { stop: __, ...asked } = portableRun(run)
-  return genesisDifference(canonicalJson(kept), canonicalJson(asked), ['in the run', 'on this machine'])
+  return runDifference(canonicalJson(kept), canonicalJson(asked), ['in the run', 'on this machine'])
 }
 
 /** The configuration as canonical JSON, which peers compare to tell whether they mean the same run. */
@@ -216,7 +216,7 @@ function refusalReason(genesis: Genesis, inUse: RunConfig, { run, config }: Hell
   if (run !== null && run !== id)
     return `this is run ${id.slice(0, 12)} ('${genesis.name}'), not run ${run.slice(0, 12)}`
   if (config === null) return null
-  const difference = genesisDifference(
+  const difference = runDifference(
     comparableRun({ ...withValues(inUse, genesis.written), stop: ruleOfFile(genesis, inUse.stop) }),
     config,
     [`in the run ${genesis.name}`, 'on the joining machine'],

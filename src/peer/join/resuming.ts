@@ -5,10 +5,11 @@ import { UserError } from '../../base/user-error.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
 import { layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
-import { type Genesis, genesisDifference } from '../../protocol/swarmfile/genesis.js'
+import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import type { StopConfig } from '../../protocol/swarmfile/stop-schema.js'
+import { runDifference } from '../upgrade/run-difference.js'
 import { ownFile, portableRun, withModelOfRun } from './founding.js'
 
 export interface Resumed {
@@ -43,7 +44,7 @@ export function withOriginalConfig(
   }
   const { stop: _, ...kept } = genesis.run
   const { stop: __, ...now } = portableRun(withModelOfRun(founded, swarm).run)
-  const difference = genesisDifference(canonicalJson(kept), canonicalJson(now), ['in the run', 'in the file'])
+  const difference = runDifference(canonicalJson(kept), canonicalJson(now), ['in the run', 'in the file'])
   const isStopTyped = keys.some((key) => key === 'run.stop' || key.startsWith('run.stop.'))
   const run = placed(genesis, swarm.run, isStopTyped ? asked.stop : genesis.run.stop)
   const note =

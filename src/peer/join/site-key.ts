@@ -11,8 +11,7 @@ import type { PeerPaths } from '../store/run-paths.js'
 import { readIfThere } from './stored-membership.js'
 
 /**
- * A site's first machine derives the key from its identity. HMAC shortens a long key in the same way, so the hashes
- * equal those in stored runs, which were keyed with the identity itself.
+ * A site's first machine derives the key from its identity.
  *
  * @param limits those of this peer's ticket
  */

@@ -38,9 +38,8 @@ export interface JoinRequest {
 interface Owner {
   readonly pid: number
   readonly identity: string | null
-  /** Earlier releases wrote neither of these. */
-  readonly scope?: string
-  readonly host?: string
+  readonly scope: string
+  readonly host: string
   readonly joins?: JoinRequest
 }
 
@@ -146,8 +145,7 @@ function keepLease(lockPath: string, text: string): Omit<FolderLock, 'wasTakenOv
 }
 
 function lostLockError(lockPath: string, successor: Owner | null): StoreError {
-  const who =
-    successor?.host === undefined ? 'another process' : `process ${successor.pid} on ${successor.host}`
+  const who = successor === null ? 'another process' : `process ${successor.pid} on ${successor.host}`
   return new StoreError(
     lockPath,
     `${who} took over ${dirname(lockPath)} while this one was suspended or cut off from the disk, so this one ends without saving`,
@@ -200,7 +198,7 @@ export async function lockHolder(lockPath: string): Promise<LockHolder | null> {
 function holderOf({ text, renewedMs }: LockFile): LockHolder | null {
   const owner = ownerOf(text)
   if (owner === null) return null
-  const { pid, identity, scope = pidScope(), host, joins } = owner
+  const { pid, identity, scope, host, joins } = owner
   // After a reboot, the clock may be far behind.
   if (scope !== pidScope())
     return Math.abs(Date.now() - renewedMs) < leaseMs ? { pid, where: ` on ${host}`, renewedMs } : null
@@ -224,12 +222,12 @@ async function readLock(lockPath: string): Promise<LockFile | null> {
   }
 }
 
-/** Parses the process that a lock file names; null if the text names no process. */
+/** Parses the process that a lock file names, on this machine unless it says otherwise; null if the text names no process. */
 function ownerOf(text: string): Owner | null {
   try {
     const owner = JSON.parse(text) as Partial<Owner> | null
     return typeof owner?.pid === 'number'
-      ? { ...owner, pid: owner.pid, identity: owner.identity ?? null }
+      ? { identity: null, scope: pidScope(), host: hostname(), ...owner, pid: owner.pid }
       : null
   } catch {
     return null

@@ -4,8 +4,6 @@
 import { crc32 } from 'node:zlib'
 
 const magic = new TextEncoder().encode('skein journal 2\n')
-/** Starts a journal whose records were bare ledger entries. */
-const earlierMagic = new TextEncoder().encode('skein journal 1\n')
 const frameHeaderBytes = 12
 /** The most that a disk writes atomically. */
 const sectorBytes = 512
@@ -18,8 +16,6 @@ export interface Frames {
     | { readonly kind: 'clean' }
     /** The file ends inside its last record, as after a crash during a write. */
     | { readonly kind: 'torn' }
-    /** Written by a version of this program that had a different record format. */
-    | { readonly kind: 'earlier' }
     | { readonly kind: 'corrupt'; readonly offset: number; readonly what: string }
 }
 
@@ -45,7 +41,6 @@ export function readFrames(bytes: Uint8Array): Frames {
   const records: Uint8Array[] = []
   let offset = magic.length
   const start = bytes.subarray(0, offset)
-  if (Buffer.from(start).equals(earlierMagic)) return { records, wholeBytes: 0, end: { kind: 'earlier' } }
   if (!start.every((byte, i) => byte === magic[i])) {
     return { records, wholeBytes: 0, end: { kind: 'corrupt', offset: 0, what: 'the file is not a journal' } }
   }

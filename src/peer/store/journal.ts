@@ -48,15 +48,13 @@ export class Journal {
    * Opens or creates a journal and reads all its records. A record truncated by a crash is dropped and
    * reported.
    *
-   * @throws StoreError if it cannot be opened, was written by an earlier version of this program, or is
-   * damaged anywhere else: the message gives the byte offset
+   * @throws StoreError if it cannot be opened or is damaged anywhere else: the message gives the byte offset
    */
   static async open(path: string): Promise<OpenedJournal> {
     await ensureFolder(dirname(path))
     await sweepTemporary(dirname(path))
     const bytes = await readOrCreate(path)
     const { records, wholeBytes, end } = readFrames(bytes)
-    if (end.kind === 'earlier') throw earlierVersion(path)
     if (end.kind === 'corrupt') throw journalDamaged(path, end.offset, end.what)
     if (end.kind === 'clean') {
       return { journal: new Journal(path, await openForWriting(path), wholeBytes), records, torn: null }
@@ -188,13 +186,5 @@ export function journalDamaged(path: string, offset: number, what: string): Stor
     path,
     `the journal ${path} is damaged at byte ${offset}: ${what}`,
     'check the disk and restore the file from a backup; without one, start a new run from the latest checkpoint (run.warmStart)',
-  )
-}
-
-function earlierVersion(path: string): StoreError {
-  return new StoreError(
-    path,
-    `the journal ${path} was written by an earlier version of skein and cannot be continued`,
-    'start a new run from the latest checkpoint (run.warmStart)',
   )
 }

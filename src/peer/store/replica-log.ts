@@ -41,8 +41,7 @@ export class ReplicaLog {
   /**
    * Opens or creates a log and reads it.
    *
-   * @throws StoreError if it cannot be opened, was written by an earlier version of this program, or is
-   * damaged: the message gives the byte offset
+   * @throws StoreError if it cannot be opened or is damaged: the message gives the byte offset
    */
   static async open(path: string, codec: EntryCodec): Promise<OpenedReplicaLog> {
     const { journal, records, torn } = await Journal.open(path)

@@ -143,8 +143,8 @@ function partsOf(folder: string): readonly string[] {
 }
 
 /**
- * Closes a run of an earlier release to other accounts. A folder that the user works in or has other files in keeps its
- * mode, and only the run's own parts are closed.
+ * Closes a run folder that is open to other accounts, as a copy can be. One that the user works in or has other files in
+ * keeps its mode, and only the run's own parts are closed.
  */
 export function keepPrivate(folder: string): void {
   const peers = contents(join(folder, 'peers')).map((name) => peerPaths(folder, name))

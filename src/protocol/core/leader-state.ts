@@ -126,7 +126,7 @@ interface Consensus {
   /** The leader's own log is durable up to this index. */
   readonly durable: Index
   readonly progress: Readonly<Record<PeerId, ReplicaProgress>>
-  /** The other replicas that each replica reports being connected to. Earlier releases do not report this. */
+  /** The other replicas that each replica reports being connected to. */
   readonly replicaConnections: Readonly<Record<PeerId, readonly PeerId[]>>
   readonly inquiry: Inquiry | null
   /** The latest version whose state a majority of voters confirmed; null before the first. */

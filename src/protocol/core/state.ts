@@ -86,7 +86,7 @@ export interface PeerSetup {
   readonly weightGain?: number
   /** The founder's plan for the learning rate. */
   readonly plan?: Plan
-  /** Set in a run of an earlier release, which stores no plan and keeps the learning rate that it has. */
+  /** Set if the genesis has no plan, so that the run keeps the learning rate that it has. */
   readonly keepsRate?: boolean
   /** The length of an epoch and the automatic number of epochs; absent if the size of the dataset is unknown. */
   readonly epochPlan?: EpochPlan

@@ -1,13 +1,11 @@
 // The keys of `run` whose defaults the recipe replaces.
 
-/** A run that an earlier release founded does not list these keys in `run.given`, even if its swarm file sets them. */
-export const laterRecipeKeys = ['inner.beta1', 'inner.beta2'] as const
-
 export const recipeKeys = [
   'align',
   'data.shards',
   'inner.batch',
-  ...laterRecipeKeys,
+  'inner.beta1',
+  'inner.beta2',
   'inner.learningRate',
   'inner.method',
   'inner.minLearningRate',

@@ -23,6 +23,6 @@ export interface RunFacts extends ModelFacts {
   readonly epochFactor?: number
   /** The run's progress, assuming rounds of `defaultSteps` steps. It is null if the end cannot be predicted. */
   readonly horizon: Horizon | null
-  /** The learning rate that a run of an earlier release has, and keeps. */
+  /** The learning rate that a run without a plan has, and keeps. */
   readonly keptRate?: number
 }

@@ -5,7 +5,6 @@ import * as z from 'zod'
 import { type PeerId, type RunId, runId, type Sha256 } from '../../base/ids.js'
 import { isObject } from '../../base/records.js'
 import { UserError } from '../../base/user-error.js'
-import { laterRecipeKeys } from '../recipe/keys.js'
 import { baseModelSchema, frozenBaseSchema } from './base-model.js'
 import { canonicalJson } from './canonical-json.js'
 import { chatFactsSchema } from './data-schema.js'
@@ -123,7 +122,9 @@ const genesisSchema = z.strictObject({
   written: z
     .partialRecord(z.enum(fittedKeys), z.union([z.number(), z.string(), z.boolean()]).nullable())
     .optional(),
-  plan: planSchema.optional().describe('Absent without the recipe, and in runs of earlier releases.'),
+  plan: planSchema
+    .optional()
+    .describe('What the recipe planned. Without it, the learning rate stays as it is.'),
   data: dataManifestSchema,
   clusters: z.array(clusterSchema).min(1),
   /** In hierarchical runs, the name of the peer that founds each cluster's swarm. */
@@ -150,12 +151,7 @@ const genesisSchema = z.strictObject({
     .positive()
     .optional()
     .describe('How much the linear layers of that model amplify a random input, for the learning rate.'),
-  allowsInt8: z
-    .literal(true)
-    .optional()
-    .describe(
-      'Set if machines may multiply by these weights in int8. Runs of earlier releases stay in float32.',
-    ),
+  allowsInt8: z.literal(true).optional().describe('Set if machines may multiply by these weights in int8.'),
   tensors: contentSchema
     .optional()
     .describe("Hash of the list of the model's tensors, if it is trained in another process."),
@@ -286,7 +282,12 @@ const unreadable = (why: string): UserError =>
  *
  * @param places the words that follow each of the two values
  */
-export function genesisDifference(mine: string, theirs: string, places: Places = ['here', 'there']): string {
+export function genesisDifference(
+  mine: string,
+  theirs: string,
+  places: Places = ['here', 'there'],
+  meaning: Meaning = (_, value) => value,
+): string {
   let here: unknown
   let there: unknown
   try {
@@ -295,25 +296,28 @@ export function genesisDifference(mine: string, theirs: string, places: Places =
   } catch {
     return mine === theirs ? '' : 'the received configuration is not valid JSON'
   }
-  return differences(here, there, '', places).join('; ')
+  return differences(here, there, '', places, meaning).join('; ')
 }
 
 type Places = readonly [mine: string, theirs: string]
+/** What is compared of the value at a path. */
+type Meaning = (path: string, value: unknown) => unknown
 
-function differences(mine: unknown, theirs: unknown, path: string, places: Places): readonly string[] {
+function differences(
+  mine: unknown,
+  theirs: unknown,
+  path: string,
+  places: Places,
+  meaning: Meaning,
+): readonly string[] {
   if (isObject(mine) && isObject(theirs)) {
     const keys = [...new Set([...Object.keys(mine), ...Object.keys(theirs)])].sort()
     return keys.flatMap((key) =>
-      differences(mine[key], theirs[key], path === '' ? key : `${path}.${key}`, places),
+      differences(mine[key], theirs[key], path === '' ? key : `${path}.${key}`, places, meaning),
     )
   }
-  if (textOf(mine) === textOf(theirs)) return []
-  if (path === 'apart' && (mine ?? 'wait') === (theirs ?? 'wait')) return []
-  if (path === 'given' && textOf(withoutLaterKeys(mine)) === textOf(withoutLaterKeys(theirs))) return []
+  if (textOf(meaning(path, mine)) === textOf(meaning(path, theirs))) return []
   return [`${path || 'the configuration'} is ${textOf(mine)} ${places[0]} and ${textOf(theirs)} ${places[1]}`]
 }
-
-const withoutLaterKeys = (given: unknown): unknown =>
-  Array.isArray(given) ? given.filter((key) => !laterRecipeKeys.includes(key)) : given
 
 const textOf = (value: unknown): string => (value === undefined ? 'not set' : canonicalJson(value))

@@ -249,10 +249,7 @@ const statement = (run: RunId, by: PeerId, body: Omit<Certificate, 'signature'>)
     ...(body.scope === undefined ? [] : [body.scope]),
   ])
 
-/**
- * Limits in a fixed order, whatever the order of their keys; nothing if there are none,
- * so that older tickets stay valid.
- */
+/** Limits in a fixed order, whatever the order of their keys; nothing if there are none. */
 const signedLimits = (limits: Limits | undefined): readonly unknown[] =>
   limits === undefined
     ? []

@@ -11,7 +11,7 @@ export const tensorsSchema = z
       shape: z.array(z.number().int().nonnegative()).max(16),
       /** A digest of its values, if it is not trained. */
       frozen: z.string().max(64).optional(),
-      /** The same after rounding to float16. Earlier runs and packages have none. */
+      /** The same after rounding to float16, if the program gives it. */
       frozenFloat16: z.string().max(64).optional(),
     }),
   )

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { readdir, readFile, stat, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { pidScope } from '../../../src/base/node/process-identity.js'
 import { UserError } from '../../../src/base/user-error.js'
 import {
   createFileOnce,
@@ -147,13 +148,16 @@ describe('A sweep', () => {
         'a',
         'a.tmp',
         temporaryPath('a'),
-        `a.${deadProcess()}-1.tmp`,
-        `b.${process.pid}-999999.tmp`,
-        `c.${process.ppid}-1.tmp`,
+        `a.${pidScope()}-${deadProcess()}-1.tmp`,
+        `b.${pidScope()}-${process.pid}-999999.tmp`,
+        `c.${pidScope()}-${process.ppid}-1.tmp`,
       ]
       for (const name of names) await writeFile(join(folder, name), '')
       await sweepTemporary(folder)
-      assert.deepEqual((await readdir(folder)).sort(), ['a', 'a.tmp', `c.${process.ppid}-1.tmp`].sort())
+      assert.deepEqual(
+        (await readdir(folder)).sort(),
+        ['a', 'a.tmp', `c.${pidScope()}-${process.ppid}-1.tmp`].sort(),
+      )
     }))
 
   it("removes another machine's file only when it has stopped changing", () =>

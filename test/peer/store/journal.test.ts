@@ -5,7 +5,6 @@ import { join } from 'node:path'
 import fc from 'fast-check'
 import { Journal } from '../../../src/peer/store/journal.js'
 import { journalOf, readFrames } from '../../../src/peer/store/journal-format.js'
-import { StoreError } from '../../../src/peer/store/store-error.js'
 import { failure, withFolder, withHandleMethod, withRoomFor, withSmallDisk } from './folders.js'
 
 const record = (text: string): Uint8Array => new TextEncoder().encode(text)
@@ -130,19 +129,6 @@ describe('A journal', () => {
       await journal.close()
       assert.deepEqual(texts(records), ['first'])
       assert.deepEqual(torn, { offset: 33, bytes: 2012 })
-    }))
-
-  it('from an earlier version is refused with advice, and left as it is', () =>
-    withFolder(async (folder) => {
-      const path = join(folder, 'journal')
-      await writeFile(path, 'skein journal 1\nand its records')
-      await assert.rejects(Journal.open(path), (error) => {
-        assert(error instanceof StoreError)
-        assert.match(error.message, /was written by an earlier version of skein/)
-        assert.match(error.remedy, /start a new run from the latest checkpoint \(run\.warmStart\)/)
-        return true
-      })
-      assert.equal(await readFile(path, 'utf8'), 'skein journal 1\nand its records')
     }))
 
   it('is not created from any other file', () =>

@@ -179,9 +179,7 @@ describe("A replica's log, after any operations,", () => {
             bytes[position] ^= flip
             await writeFile(path, bytes)
             await assert.rejects(open(path), (error: Error) => {
-              const isEarlier = error.message.includes('an earlier version of skein')
-              const isPlaced = error.message.includes(`${path} is damaged at byte ${place}: `)
-              assert(isPlaced || (place === 0 && isEarlier), error.message)
+              assert(error.message.includes(`${path} is damaged at byte ${place}: `), error.message)
               return true
             })
             assert.deepEqual(await readFile(path), bytes)

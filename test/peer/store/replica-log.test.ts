@@ -179,12 +179,6 @@ describe("A replica's log", () => {
       }
     }))
 
-  it('from an earlier version is refused', () =>
-    withFolder(async (folder) => {
-      await writeFile(join(folder, 'log'), 'skein journal 1\n')
-      await assert.rejects(open(join(folder, 'log')), /written by an earlier version of skein/)
-    }))
-
   it('leaves no file open if it is damaged', () =>
     withFolder(async (folder) => {
       const path = join(folder, 'log')

@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { sum } from '../../../src/base/statistics.js'
+import { runDifference } from '../../../src/peer/upgrade/run-difference.js'
 import { batchShares, betasFor } from '../../../src/protocol/recipe/global-batch.js'
 import { withRecipe } from '../../../src/protocol/recipe/optimizer.js'
 import { defaultSteps } from '../../../src/protocol/recipe/round-length.js'
 import { tuningFor } from '../../../src/protocol/recipe/tuning.js'
-import { genesisDifference } from '../../../src/protocol/swarmfile/genesis.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 
 const data = { fixed: 0.2, conversations: 8 }
@@ -57,7 +57,7 @@ describe('The global batch', () => {
     const stored = { ...run, given: [] }
     assert.deepEqual(betasFor(run, 1 / 4), written.inner)
     assert.equal(betasFor(stored, 1 / 4).beta1, 0.5)
-    assert.equal(genesisDifference(JSON.stringify(stored), JSON.stringify(run)), '')
+    assert.equal(runDifference(JSON.stringify(stored), JSON.stringify(run)), '')
   })
 })
 

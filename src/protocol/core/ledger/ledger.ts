@@ -145,7 +145,7 @@ export interface LedgerState {
   readonly replicasAt: Index
   readonly version: Version
   readonly members: Table<PeerId, Member>
-  /** The clusters of members; some may be empty. Snapshots of earlier releases have only those of the genesis. */
+  /** The clusters that members have named, which count besides those of the genesis; some may be empty. */
   readonly clusters?: readonly string[]
   /** Permanently revoked peers and invitations, with the reason. */
   readonly revoked: Readonly<Record<PeerId, string>>
