@@ -1,4 +1,4 @@
-# Do clusters do better as swarms of their own when the links between them are slow? (HALoS, arXiv 2506.04531)
+# Should each cluster send one average when the links between clusters are slow?
 #   skein lab peers/clusters.yaml           # about an hour on 2 free cores; --quick: a few
 # All rows run for the same time, not for the same number of steps.
 name: clusters
@@ -21,7 +21,6 @@ sweep:
     run.stop: { steps: 800 }
     run.outer: { method: sgd, learningRate: 1 }
     run.startPeers: 1
-    run.hierarchy: null
     run.inner.scheduleSteps: null
     devices.count: 1
     clusters: [{ name: north }]
@@ -31,7 +30,7 @@ sweep:
   quick:
     run.stop.minutes: 4
     run.inner.scheduleSteps: 1700
-    sweep.except: [{ clusters: four }, { method: [as published, aligned, aggregated in 32 bits, sync-short, no-grace] }]
+    sweep.except: [{ clusters: four }, { method: [aligned, aggregated in 32 bits, sync-short, no-grace] }]
   vary:
     clusters:                                       # eight peers in all
       two: { run.outer.bufferSize: 2 }
@@ -49,19 +48,6 @@ sweep:
       flat:                                         # delayed Nesterov with DyLU, across all clusters
         run.outer.bufferSize: 8
         run.outer.learningRate: { tune: [0.7, 0.5, 1] }
-      hierarchical:                                 # K contributions should take at least as long as three exchanges
-        run.outer.bufferSize: 4
-        run.outer.learningRate: { tune: [0.7, 0.5, 1] }
-        run.hierarchy.replicas: 1
-        run.hierarchy.contributions: { tune: [4, 16] }
-        run.hierarchy.outer: { bufferSize: 4, momentum: 0.5 }
-      as published:                                 # hierarchical, but forgets what it learned while a report was in transit
-        run.outer.bufferSize: 4
-        run.outer.learningRate: { tune: [0.7, 0.5, 1] }
-        run.hierarchy.replicas: 1
-        run.hierarchy.contributions: { tune: [4, 16] }
-        run.hierarchy.outer: { bufferSize: 4, momentum: 0.5 }
-        run.hierarchy.carry: false
       aligned:                                      # flat, with fewer steps for peers on slow links
         run.outer.bufferSize: 8
         run.align: true

@@ -1,19 +1,11 @@
-# Three clusters of three peers, each a swarm of its own under an upper swarm: `skein up peers/hierarchy.yaml`
+# Three clusters of three peers on slow links. Each cluster sends one average: `skein up hierarchy`
 name: hierarchy
 run:
   model: { preset: nano }
-  data: { shards: 9 }
-  inner: { batch: 8, learningRate: 0.003, warmupSteps: 20 }
-  outer: { bufferSize: 3, momentum: 0.5 }
-  localSteps: 20
+  # A round makes three versions, one for each cluster.
+  outer: { aggregate: true }
   compression: { codec: int4 }    # 4 bits per value
-  replicas: 3
-  hierarchy:
-    contributions: 6
-    codec: int4
-    outer: { bufferSize: 3, momentum: 0.3 }
-  validation: { everyVersions: 3 }
-  checkpoints: { everyVersions: 6 }
+  startPeers: 9
   stop: { versions: 18 }
 clusters:
   - name: north

@@ -78,18 +78,15 @@ const jobs = {
     ],
   },
   clusters: {
-    checks: '`--hosts`, login nodes, Slurm, hierarchical runs, and the bytes between clusters',
+    checks: '`--hosts`, login nodes, Slurm, and the bytes between clusters',
     minutes: 10,
     installs: ['tools', 'slurm', 'node'],
-    guards: [
-      ...within('src', 'cli/hosts/ cli/supervisor/ network/ protocol/core/teams/ protocol/core/upper/'),
-      'peers/service/',
-    ],
+    guards: [...within('src', 'cli/hosts/ cli/supervisor/ network/ protocol/core/teams/'), 'peers/service/'],
     lanes: [
       [
         onNewestNode(
           'network-serial',
-          ...within('network/bed', 'hosts hierarchy clusters login-nodes cluster-traffic login-traffic'),
+          ...within('network/bed', 'hosts clusters login-nodes cluster-traffic login-traffic'),
         ),
       ],
       [suite('alone', 'e2e/slurm/')],

@@ -1,4 +1,4 @@
-// Recovers a swarm that has permanently lost the majority of its voters: one remaining replica becomes the only voter.
+// Recovers a run that has permanently lost the majority of its voters: one remaining replica becomes the only voter.
 
 import { appendFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -15,23 +15,16 @@ import { loadSnapshot } from '../peer/store/snapshot.js'
 import type { HardState } from '../protocol/core/events.js'
 import { describeFaultTolerance, isMajority } from '../protocol/core/ledger/configuration.js'
 import type { ConfigureEntry, Entry } from '../protocol/core/ledger/entries.js'
-import { type LedgerState, memberOf } from '../protocol/core/ledger/ledger.js'
+import type { LedgerState } from '../protocol/core/ledger/ledger.js'
 import { configurationOf, type Log, lastPoint, termAt } from '../protocol/core/ledger/log.js'
-import type { PeerStatus, SwarmStatus } from '../protocol/ports/status.js'
+import type { PeerStatus } from '../protocol/ports/status.js'
 import type { RecoveredRecord } from '../protocol/records.js'
 import { peerNames } from './local-peers.js'
-import {
-  emptyReplicaError,
-  logOwnerOf,
-  type RecoveredSwarm,
-  type RecoveryTarget,
-  recoveryTargetOf,
-} from './recovery-target.js'
+import { emptyReplicaError, logOwnerOf, recoverableReplica } from './recovery-target.js'
 
 /** The state that a recovery starts from, and what it would do. */
 export interface RecoveryPlan {
   readonly name: string
-  readonly swarm: RecoveredSwarm
   /** Names of the current voters. */
   readonly voters: readonly string[]
   /** Those of the next set, during a change of voters. */
@@ -46,31 +39,29 @@ export interface RecoveryPlan {
 export interface RecoveryRequest {
   readonly folder: string
   readonly name: string
-  /** Whether to recover the upper swarm. */
-  readonly above: boolean
   readonly force: boolean
   /** Why it happens, if no user has asked for it. */
   readonly cause?: string
 }
 
 /**
- * Inspects what a replica holds and, with `force`, makes it the only voter of its swarm.
+ * Inspects what a replica holds and, with `force`, makes it the only voter.
  *
  * @throws UserError if the replica is running or has no ledger, or if a majority of the voters is running here
  */
 export async function recover(request: RecoveryRequest): Promise<RecoveryPlan> {
-  const { folder, name, above, force } = request
+  const { folder, name, force } = request
   const paths = peerPaths(folder, name)
-  const place = await recoveryTargetOf(folder, name, above)
+  const self = await recoverableReplica(folder, name)
   const lock = await lockPeer(paths.lock, name)
   try {
-    const { log, held } = await ReplicaLog.open(place.paths.journal, entryCodec)
+    const { log, held } = await ReplicaLog.open(paths.journal, entryCodec)
     try {
-      const loaded = await loadSnapshot(place.paths.snapshots)
-      if (loaded === null || held.hard.term === 0) throw emptyReplicaError(name, place)
+      const loaded = await loadSnapshot(paths.snapshots)
+      if (loaded === null || held.hard.term === 0) throw emptyReplicaError(name, paths)
       const { ledger } = loaded.snapshot
       const found: RecoverableLog = {
-        ...place,
+        self,
         ledger,
         hard: held.hard,
         log: usableLog({ base: held.base, log: held.entries }, ledger),
@@ -87,7 +78,8 @@ export async function recover(request: RecoveryRequest): Promise<RecoveryPlan> {
   }
 }
 
-interface RecoverableLog extends RecoveryTarget {
+interface RecoverableLog {
+  readonly self: PeerId
   readonly ledger: LedgerState
   readonly hard: HardState
   readonly log: Log
@@ -99,31 +91,27 @@ function usableLog(log: Log, { index, term }: LedgerState): Log {
 }
 
 /** Refuses to recover if a majority is still running: the run would split in two. */
-async function checkIsNeeded(folder: string, { self, swarm, ledger, log }: RecoverableLog): Promise<void> {
+async function checkIsNeeded(folder: string, { self, ledger, log }: RecoverableLog): Promise<void> {
   const running: PeerId[] = []
   for (const name of peerNames(folder)) {
     const paths = peerPaths(folder, name)
     if ((await lockHolder(paths.lock)) === null) continue
-    const id = await logOwnerOf(swarm === 'above' ? paths.upper : paths)
+    const id = await logOwnerOf(paths)
     if (id !== null && id !== self) running.push(id)
   }
   if (!isMajority(configurationOf(log, ledger), running)) return
   throw new UserError(
     'refused',
-    `a majority of the voters ${ofSwarm(swarm, folder)} is running: ${running.map((id) => nameOf(ledger, id)).join(', ')}`,
+    `a majority of the voters in ${folder} is running: ${running.map((id) => nameOf(ledger, id)).join(', ')}`,
     'there is nothing to recover; restart the peer with --resume',
   )
 }
 
-const ofSwarm = (swarm: RecoveredSwarm, folder: string): string =>
-  ({ run: `in ${folder}`, cluster: 'in its cluster', above: 'in the upper swarm' })[swarm]
-
-function planOf(name: string, { swarm, ledger, hard, log }: RecoverableLog): RecoveryPlan {
+function planOf(name: string, { ledger, hard, log }: RecoverableLog): RecoveryPlan {
   const { voters, next } = configurationOf(log, ledger)
   const named = (id: PeerId) => admissionOf(id, log.log)?.name ?? nameOf(ledger, id)
   return {
     name,
-    swarm,
     voters: voters.map(named),
     next: next?.map(named) ?? null,
     last: lastPoint(log),
@@ -136,7 +124,7 @@ function planOf(name: string, { swarm, ledger, hard, log }: RecoverableLog): Rec
 /** Writes the log first, as it is what counts, and then the records about it. */
 async function carryOut(
   { folder, cause = 'recovered by force' }: RecoveryRequest,
-  { self, swarm, ledger, log: { base, log: entries } }: RecoverableLog,
+  { self, log: { base } }: RecoverableLog,
   { name, generation, term, last, voters }: RecoveryPlan,
   log: ReplicaLog,
   beginsAnew: boolean,
@@ -150,7 +138,6 @@ async function carryOut(
   const record: RecoveredRecord = {
     time,
     peer: name,
-    ...(swarm === 'cluster' && { swarm: (admissionOf(self, entries) ?? memberOf(ledger, self)).cluster }),
     type: 'recovered',
     epoch: generation,
     index: last.index,
@@ -159,7 +146,7 @@ async function carryOut(
   }
   await addRecord(runPaths(folder).events, record)
   await appendFile(join(peerPaths(folder, name).root, 'recoveries.jsonl'), `${JSON.stringify(record)}\n`)
-  correctStatus(peerPaths(folder, name).status, swarm, {
+  correctStatus(peerPaths(folder, name).status, {
     voters: [{ id: self, name }],
     epoch: generation,
     term,
@@ -171,19 +158,12 @@ const admissionOf = (peer: PeerId, entries: readonly Entry[]) =>
   entries.filter((entry) => entry.kind === 'admit').findLast((entry) => entry.peer === peer)
 
 /** The last status that the peer wrote is from the old generation, so it is corrected until the peer runs again. */
-function correctStatus(
-  path: string,
-  swarm: RecoveredSwarm,
-  changed: Pick<SwarmStatus, 'voters' | 'epoch' | 'term'>,
-): void {
+function correctStatus(path: string, changed: Pick<PeerStatus, 'voters' | 'epoch' | 'term'>): void {
   const told = readStatus(path)
   // The peer never wrote a status.
   if (told === null) return
   const now = { ...changed, leader: null, leads: null, next: null, tolerance: describeFaultTolerance(1) }
-  const { above } = told
-  const corrected: PeerStatus =
-    swarm === 'above' ? { ...told, above: above && { ...above, ...now } } : { ...told, ...now }
-  replaceFile(path, JSON.stringify(corrected))
+  replaceFile(path, JSON.stringify({ ...told, ...now } satisfies PeerStatus))
 }
 
 const nameOf = ({ members }: LedgerState, id: PeerId): string => members.get(id)?.name ?? id

@@ -3,18 +3,9 @@
 import type { PeerId } from '../base/ids.js'
 import { UserError } from '../base/user-error.js'
 import { isIndispensable } from '../protocol/core/ledger/configuration.js'
-import type { NamedPeer, PeerStatus, SwarmStatus } from '../protocol/ports/status.js'
+import type { NamedPeer, PeerStatus } from '../protocol/ports/status.js'
 
-/**
- * The voters among these peers. Voters of the upper swarm of a hierarchical run come first, because they can revoke a
- * peer in every cluster.
- */
-export function votersAmong(peers: readonly PeerStatus[]): readonly PeerStatus[] {
-  const above = peers.filter(isUpperVoter)
-  return [...above, ...peers.filter((peer) => !above.includes(peer) && isAmong(peer.voters, peer.id))]
-}
-
-export const isUpperVoter = ({ above, id }: PeerStatus): boolean => isAmong(above?.voters ?? null, id)
+export const isVoter = ({ voters, id }: PeerStatus): boolean => isAmong(voters, id)
 
 const isAmong = (voters: readonly NamedPeer[] | null, id: PeerId): boolean =>
   voters?.some((voter) => voter.id === id) === true
@@ -28,23 +19,12 @@ export function checkRevocable(who: PeerId, founder: PeerId | null, peers: reado
       'start a new run without the founder, from the newest checkpoint of this run (run.warmStart)',
     )
   for (const peer of peers) {
-    const swarms: readonly [string, SwarmStatus | null][] = [
-      [peer.above === null ? 'the run' : `cluster ${peer.cluster}`, peer],
-      ['the upper swarm', peer.above],
-    ]
-    for (const [swarm, standing] of swarms) {
-      const problem = standing && neededBy(swarm, standing, peer.members, who)
-      if (problem) throw problem
-    }
+    const problem = neededBy(peer, who)
+    if (problem) throw problem
   }
 }
 
-function neededBy(
-  swarm: string,
-  { voters, next }: SwarmStatus,
-  members: PeerStatus['members'],
-  who: PeerId,
-): UserError | null {
+function neededBy({ voters, next, members }: PeerStatus, who: PeerId): UserError | null {
   if (voters === null) return null
   const all = [...voters, ...(next ?? []).filter(({ id }) => !isAmong(voters, id))]
   const isGone = ({ id }: NamedPeer) => members.find((member) => member.id === id)?.present === false
@@ -57,13 +37,13 @@ function neededBy(
   if (gone.length === 0)
     return new UserError(
       'refused',
-      `${name} is the only voter of ${swarm}: without it nothing can be committed, not even its removal`,
+      `${name} is the only voter of the run: without it nothing can be committed, not even its removal`,
       'try again once others vote, which `skein status RUN-FOLDER` shows; with three replicas this takes a few seconds',
     )
   const missing = gone.map((voter) => voter.name).join(' and ')
   return new UserError(
     'refused',
-    `${name} is needed: without it and ${missing}, the voters of ${swarm} have no majority, and nothing can be committed`,
+    `${name} is needed: without it and ${missing}, the voters of the run have no majority, and nothing can be committed`,
     `try again once ${missing} is back, or another peer votes instead`,
   )
 }

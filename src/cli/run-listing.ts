@@ -61,7 +61,7 @@ export async function endIn(
   peers: readonly LocalPeerFolder[],
 ): Promise<{ reason: string; failed: boolean } | null> {
   const [newest] = peers.flatMap(({ status }) => status ?? []).sort((a, b) => b.time.localeCompare(a.time))
-  const reason = newest?.above?.finished ?? newest?.finished ?? (await endOfRun(folder))
+  const reason = newest?.finished ?? (await endOfRun(folder))
   return reason === null ? null : { reason, failed: newest?.failed === true }
 }
 
@@ -102,7 +102,7 @@ async function resultOf(folder: string, peers: readonly LocalPeerFolder[]) {
   const classified = validation.findLast(({ accuracy }) => accuracy !== undefined)
   return {
     model: genesis === null ? undefined : modelName(genesis.run, genesis.base?.name),
-    version: Math.max(version, ...peers.map(({ status }) => (status?.above ?? status)?.version ?? 0)),
+    version: Math.max(version, ...peers.map(({ status }) => status?.version ?? 0)),
     firstLoss: best?.firstLoss ?? validation.find((one) => one.version === 0)?.loss,
     loss: result?.loss,
     accuracy: exact ? exact.right / exact.of : classified?.accuracy,

@@ -1,10 +1,10 @@
 // Decodes and validates everything that arrives, then passes it to the handlers. Invalid data is dropped and
 // counts against its sender.
 import type { Hash, PeerId, RunId } from '../base/ids.js'
-import { type Channel, type Message, mainChannel } from '../protocol/core/messages.js'
+import type { Message } from '../protocol/core/messages.js'
 import type { MeshHandlers } from '../protocol/ports/mesh.js'
 import { CONTROL_CAP_BYTES } from '../protocol/wire/codec.js'
-import { ForeignMessage, open, openOn } from '../protocol/wire/envelope.js'
+import { ForeignMessage, open } from '../protocol/wire/envelope.js'
 import { FRAME_CAP_BYTES, type GradientFrame, gradientFrameSchema } from '../protocol/wire/frames.js'
 import { messageSchema } from '../protocol/wire/schemas.js'
 import type { Gater } from './admission/connection-gater.js'
@@ -15,19 +15,11 @@ import type { DecodedGossip } from './gossip/gossip.js'
 import type { CurrentRun } from './joined-run.js'
 import type { Scores } from './scores.js'
 
-/** Where a gossip message comes from: its swarm, the peer that forwarded it, and its author. */
+/** Where a gossip message comes from: the peer that forwarded it, and its author. */
 export interface GossipOrigin {
   readonly run: RunId
-  /** The cluster whose own swarm this is; null for the only swarm, or the upper one. */
-  readonly swarm: string | null
   readonly sender: PeerId
   readonly author: PeerId
-}
-
-/** A decoded gossip message and its swarm. */
-export interface GossipFrame {
-  readonly frame: GradientFrame
-  readonly swarm: string | null
 }
 
 export class InboundMessages {
@@ -60,9 +52,9 @@ export class InboundMessages {
     // Members talk to every peer that connects, even one that is still asking to join. Anything important is
     // sent again.
     if (id === null) return
-    let opened: { readonly message: Message; readonly channel: Channel }
+    let message: Message
     try {
-      opened = openOn(bytes, id, messageSchema, CONTROL_CAP_BYTES)
+      message = open(bytes, id, messageSchema, CONTROL_CAP_BYTES)
     } catch (error) {
       if (error instanceof ForeignMessage) {
         // Reported once, as the peer keeps sending.
@@ -73,37 +65,37 @@ export class InboundMessages {
       }
       return
     }
-    this.handlers.message(from, opened.message, opened.channel)
+    this.handlers.message(from, message)
   }
 
   /** Decodes gossip on a gradients topic; null if it must be dropped. */
   gradientFrame(bytes: Uint8Array, origin: GossipOrigin): DecodedGossip | null {
-    return this.#opened(origin, ({ run, swarm }) => {
+    return this.#opened(origin, ({ run }) => {
       const frame = open<GradientFrame>(bytes, run, gradientFrameSchema, FRAME_CAP_BYTES)
       const reached = frame.type === 'chunk' ? frame.reached : []
-      return { frame: { frame, swarm } satisfies GossipFrame, reached }
+      return { frame, reached }
     })
   }
 
   /** Decodes gossip on any other topic; null if it must be dropped. */
   gossipMessage(bytes: Uint8Array, origin: GossipOrigin): DecodedGossip | null {
-    return this.#opened(origin, ({ run, swarm }) => {
-      const frame: GossipFrame = { frame: open(bytes, run, messageSchema, CONTROL_CAP_BYTES), swarm }
-      return { frame, reached: [] }
-    })
+    return this.#opened(origin, ({ run }) => ({
+      frame: open(bytes, run, messageSchema, CONTROL_CAP_BYTES),
+      reached: [],
+    }))
   }
 
   /** Handles a frame that passed one of the two checks above. */
-  gossiped(author: PeerId, { frame, swarm }: GossipFrame): void {
+  gossiped(author: PeerId, frame: GradientFrame): void {
     switch (frame.type) {
       case 'contribution':
-        this.#assembler.begin(author, frame.manifest, swarm)
+        this.#assembler.begin(author, frame.manifest)
         return
       case 'chunk':
         this.#assembler.chunk(author, frame)
         return
       default:
-        this.handlers.message(author, frame, swarm === null ? mainChannel : { ...mainChannel, swarm })
+        this.handlers.message(author, frame)
     }
   }
 
@@ -131,7 +123,7 @@ export class InboundMessages {
 export function rethrowing(handlers: MeshHandlers): MeshHandlers {
   return {
     message: (...args) => queueMicrotask(() => handlers.message(...args)),
-    fits: (manifest, swarm) => answerOr(() => handlers.fits(manifest, swarm), false),
+    fits: (manifest) => answerOr(() => handlers.fits(manifest), false),
     contribution: (...args) => queueMicrotask(() => handlers.contribution(...args)),
     incomplete: (...args) => queueMicrotask(() => handlers.incomplete(...args)),
     connected: (peer) => queueMicrotask(() => handlers.connected(peer)),

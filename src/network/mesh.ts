@@ -2,7 +2,7 @@
 
 import type { Connection } from '@libp2p/interface'
 import type { Hash, PeerId, RunId } from '../base/ids.js'
-import type { Address, Channel, Manifest, Message, Topic } from '../protocol/core/messages.js'
+import type { Address, Manifest, Message, Topic } from '../protocol/core/messages.js'
 import type { HistoryAnswer, HistoryRequest, HistorySource } from '../protocol/ports/history.js'
 import type {
   BulkName,
@@ -16,7 +16,7 @@ import type {
   Traffic,
 } from '../protocol/ports/mesh.js'
 import type { AddressSource, Attempt, PeerPath } from '../protocol/ports/paths.js'
-import type { Placement, PlacementRequest, PlacementSource, Referral } from '../protocol/ports/placement.js'
+import type { Newcomer, Placement, PlacementSource, Referral } from '../protocol/ports/placement.js'
 import type { Probe } from '../protocol/ports/probe.js'
 import type { BriefRequest, PeerStatus, StatusSource } from '../protocol/ports/status.js'
 import { sealedFrames } from '../protocol/wire/splitting.js'
@@ -108,30 +108,25 @@ class Libp2pMesh implements Mesh {
     this.network.history.source = source
   }
 
-  send(peer: PeerId, message: Message, channel?: Channel): boolean {
+  send(peer: PeerId, message: Message): boolean {
     const { run, control } = this.network
-    return sealedFrames(run.entered(), message, channel).every((frame) => control.send(peer, frame))
+    return sealedFrames(run.entered(), message).every((frame) => control.send(peer, frame))
   }
 
-  subscribe(topic: Topic, swarm: string | null = null): void {
-    this.network.topics.subscribe(topic, swarm)
+  subscribe(topic: Topic): void {
+    this.network.topics.subscribe(topic)
   }
 
-  unsubscribe(topic: Topic, swarm: string | null = null): void {
-    this.network.topics.unsubscribe(topic, swarm)
+  unsubscribe(topic: Topic): void {
+    this.network.topics.unsubscribe(topic)
   }
 
-  publish(topic: Topic, message: Message, swarm: string | null = null): void {
-    this.network.topics.publish(topic, message, swarm)
+  publish(topic: Topic, message: Message): void {
+    this.network.topics.publish(topic, message)
   }
 
-  publishContribution(
-    topic: Topic,
-    manifest: Manifest,
-    payload: Uint8Array,
-    swarm: string | null = null,
-  ): Promise<void> {
-    return this.network.topics.publishContribution(topic, manifest, payload, swarm)
+  publishContribution(topic: Topic, manifest: Manifest, payload: Uint8Array): Promise<void> {
+    return this.network.topics.publishContribution(topic, manifest, payload)
   }
 
   arriving(payload: Hash): boolean {
@@ -199,7 +194,7 @@ class Libp2pMesh implements Mesh {
     return introduced.map(({ peer: other }) => other)
   }
 
-  async askPlacement(peer: PeerId, request: PlacementRequest): Promise<Placement | Referral> {
+  async askPlacement(peer: PeerId, request: Newcomer): Promise<Placement | Referral> {
     return this.network.placement.request(this.#connectionTo(peer), request)
   }
 

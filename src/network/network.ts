@@ -7,6 +7,7 @@ import type { Libp2p } from 'libp2p'
 import { peerId as asPeerId, type PeerId, type RunId } from '../base/ids.js'
 import { maxFullMesh } from '../protocol/core/ledger/crowd.js'
 import type { Probe } from '../protocol/ports/probe.js'
+import type { GradientFrame } from '../protocol/wire/frames.js'
 import { addressFrom, checkRelay, withoutPeer } from './address.js'
 import { ADMISSION_PROTOCOL, VISIT_PROTOCOL } from './admission/access.js'
 import { Gater } from './admission/connection-gater.js'
@@ -29,7 +30,7 @@ import { Flow } from './flow/flow.js'
 import { Gossip } from './gossip/gossip.js'
 import { RunTopics } from './gossip/run-topics.js'
 import { identityOf } from './identity.js'
-import { type GossipFrame, InboundMessages, rethrowing } from './inbound-messages.js'
+import { InboundMessages, rethrowing } from './inbound-messages.js'
 import { CurrentRun } from './joined-run.js'
 import type { MeshOptions } from './mesh-options.js'
 import { createNode, startNode } from './node.js'
@@ -106,7 +107,7 @@ export class Network {
       budget,
       scores,
       () => run.id,
-      (author, frame) => this.inbound.gossiped(author, frame as GossipFrame),
+      (author, frame) => this.inbound.gossiped(author, frame as GradientFrame),
       (peer, cluster) => this.flow.links.setClusterOf(peer, cluster),
     )
     this.topics = new RunTopics(run, this.#gossip, this.inbound, handlers.refused)

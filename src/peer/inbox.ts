@@ -3,17 +3,11 @@
 import type { PeerId } from '../base/ids.js'
 import type { InvitationUsed } from '../protocol/core/ledger/entries.js'
 import type { Message } from '../protocol/core/messages.js'
-import type { HelloAnswer, MeshHandlers } from '../protocol/ports/mesh.js'
+import type { HelloAnswer, MeshHandlers, RunHandlers } from '../protocol/ports/mesh.js'
 import type { Reporter } from './reporter.js'
 
 /** Messages to buffer at most while the engine starts. They are repeated, so the oldest may be dropped. */
 const maxBuffered = 1_000
-
-/** A peer in its run, as seen by the network. */
-export type RunHandlers = Pick<
-  MeshHandlers,
-  'message' | 'fits' | 'contribution' | 'incomplete' | 'connected' | 'disconnected'
->
 
 export class Inbox implements MeshHandlers {
   #stage: RunHandlers | null = null
@@ -41,8 +35,8 @@ export class Inbox implements MeshHandlers {
     this.#buffered = []
   }
 
-  readonly message: MeshHandlers['message'] = (from, message, channel) =>
-    this.#pass((stage) => stage.message(from, this.#withPassage(from, message), channel))
+  readonly message: MeshHandlers['message'] = (from, message) =>
+    this.#pass((stage) => stage.message(from, this.#withPassage(from, message)))
 
   readonly fits: MeshHandlers['fits'] = (...told) => this.#stage?.fits(...told) ?? false
 

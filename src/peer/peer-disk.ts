@@ -15,7 +15,7 @@ import { journalOf } from './store/journal-format.js'
 import { PayloadStore } from './store/payloads.js'
 import { type HeldLog, ReplicaLog } from './store/replica-log.js'
 import { keepPrivate } from './store/run-folder.js'
-import { type PeerPaths, peerPaths, type ReplicaPaths, type RunPaths, runPaths } from './store/run-paths.js'
+import { type PeerPaths, peerPaths, type RunPaths, runPaths } from './store/run-paths.js'
 import { errorCode, storeError } from './store/store-error.js'
 import { moveValidationSet } from './upgrade/validation-set.js'
 
@@ -64,10 +64,10 @@ export class PeerDisk {
     await moveValidationSet(this.run)
     // A pause ends with its process.
     await rm(this.paths.paused, { force: true })
-    // The previous owner may wake up with its journals still open. It then writes to files that nobody reads.
-    if (this.#lock.wasTakenOver)
-      for (const { journal } of [this.paths, this.paths.upper])
-        if (await exists(journal)) await writeFileAtomically(journal, [await readFile(journal)])
+    // The previous owner may wake up with its journal still open. It then writes to a file that nobody reads.
+    const { journal } = this.paths
+    if (this.#lock.wasTakenOver && (await exists(journal)))
+      await writeFileAtomically(journal, [await readFile(journal)])
     return this.#lock.lost
   }
 
@@ -80,15 +80,10 @@ export class PeerDisk {
    * Opens what a replica stores; any peer may become one.
    *
    * @param self the owner of the log, existing or new
-   * @param paths the files; by default those in the peer's own folder
    * @throws StoreError that says where the damage is
    */
-  async replica(
-    self: PeerId,
-    warn: (message: string) => void,
-    paths: ReplicaPaths = this.paths,
-  ): Promise<ReplicaDisk> {
-    const { journal, replica, payloads } = paths
+  async replica(self: PeerId, warn: (message: string) => void): Promise<ReplicaDisk> {
+    const { journal, replica, payloads } = this.paths
     await mkdir(dirname(journal), { recursive: true })
     const { log, held, torn } = await ReplicaLog.open(journal, entryCodec)
     if (torn !== null)
@@ -101,7 +96,8 @@ export class PeerDisk {
   }
 
   /** The owner of the log in this folder, even if the log has been lost; null if there never was one. */
-  async owner({ replica }: ReplicaPaths = this.paths): Promise<PeerId | null> {
+  async owner(): Promise<PeerId | null> {
+    const { replica } = this.paths
     try {
       return peerId((await readFile(replica, 'utf8')).trim())
     } catch (error) {
@@ -125,9 +121,8 @@ export class PeerDisk {
   async setAside(): Promise<string | null> {
     await this.#closeLogs()
     const { key, membership, replica, journal, payloads, snapshots, worker } = this.paths
-    const upper = dirname(this.paths.upper.journal)
     let folder: string | null = null
-    for (const path of [journal, key, membership, payloads, snapshots, worker, upper, replica]) {
+    for (const path of [journal, key, membership, payloads, snapshots, worker, replica]) {
       if (!(await exists(path))) continue
       folder ??= await this.#newFolder()
       const aside = join(folder, path.slice(dirname(path).length + 1))

@@ -28,19 +28,14 @@ export class Reporter {
     this.sinks = [...this.sinks, sink]
   }
 
-  /** Returns a function for reports about a cluster's own swarm. */
-  of(swarm: string): (report: Report) => void {
-    return (report) => this.#write(report, { swarm })
-  }
-
   /** Reports anything that may quote or name the data of a federated run. */
   readonly privately: Pick<Reporter, 'report' | 'warn'> = {
     report: (report) => this.#write(report, { isPrivate: true }),
     warn: (message) => this.privately.report({ type: 'warning', message }),
   }
 
-  #write(report: Report, about: Pick<EventRecord, 'swarm' | 'isPrivate'>): void {
-    if (this.#isRepeatedRefusal(report, about.swarm)) return
+  #write(report: Report, about: Pick<EventRecord, 'isPrivate'>): void {
+    if (this.#isRepeatedRefusal(report)) return
     // The leader writes these records, but they are about the peer that joined or left.
     const peer = report.type === 'joined' || report.type === 'left' ? report.name : this.peer
     const record: EventRecord = { time: new Date().toISOString(), peer, ...about, ...report }
@@ -53,9 +48,9 @@ export class Reporter {
   }
 
   /** Whether the same refusal of a repeated message has been reported before. The peer's status still counts every one. */
-  #isRepeatedRefusal(report: Report, swarm?: string): boolean {
+  #isRepeatedRefusal(report: Report): boolean {
     if (report.type !== 'refused' || !repeatedMessages.has(report.what)) return false
-    const key = JSON.stringify([swarm, report])
+    const key = JSON.stringify(report)
     if (this.#refusals.has(key)) return true
     if (this.#refusals.size === maxRemembered) this.#refusals.clear()
     this.#refusals.add(key)

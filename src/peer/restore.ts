@@ -38,8 +38,7 @@ export async function restoreReplica(
   if (!reached) await log.compact(point)
   const base = reached ? held.base : point
   const entries = reached ? held.entries : []
-  const report = ledger.parent?.report ?? null
-  const named = new Set([...entries.flatMap(payloadsOf), ...(report === null ? [] : [report.payload])])
+  const named = new Set(entries.flatMap(payloadsOf))
   const onDisk = await payloads.list()
   for (const hash of onDisk) if (!named.has(hash)) await payloads.delete(hash)
   return {

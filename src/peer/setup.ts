@@ -1,6 +1,5 @@
 // The setup for the core and the engine, derived from a run's genesis, its data and this peer's options.
 
-import type { PeerId } from '../base/ids.js'
 import { openSplit } from '../base/node/token-file.js'
 import { sum } from '../base/statistics.js'
 import { someOfEachKind } from '../network/reach/ticket-addresses.js'
@@ -20,9 +19,7 @@ import { type ModelFacts, planFor } from '../protocol/recipe/plan.js'
 import { allows } from '../protocol/swarmfile/combinations.js'
 import { isLoop } from '../protocol/swarmfile/external.js'
 import type { Genesis } from '../protocol/swarmfile/genesis.js'
-import { clusterRun, noData, shardsOf, upperRun } from '../protocol/swarmfile/hierarchy.js'
 import { isPrivate } from '../protocol/swarmfile/private.js'
-import type { HierarchyConfig } from '../protocol/swarmfile/run-schema.js'
 import { scheduledSteps, tokensPerStep } from '../protocol/swarmfile/schedule.js'
 import { MAX_ADDRESS_CHARS, MAX_ADDRESSES } from '../protocol/wire/fields.js'
 import type { Architecture } from '../training/model/architecture.js'
@@ -30,7 +27,6 @@ import { sizesOfTensors, type Tensors } from '../training/model/external.js'
 import { architectureOf } from '../training/model/kinds.js'
 import type { Dataset } from './dataset/dataset.js'
 import type { PeerOptions } from './options/peer-options.js'
-import { clusterAddresses, clusterPeer } from './runtime/upper/speakers.js'
 
 /** Figures that follow from a run's genesis and data. */
 export interface RunFigures {
@@ -253,7 +249,7 @@ export function peerSetup(
 
 /**
  * The held-out examples that a validation measures. Undefined if there are none, for a classifier, whose accuracy often
- * improves while its loss rises, for a hierarchical run, whose peers do not all see the versions, and for a user's loop.
+ * improves while its loss rises, and for a user's loop.
  */
 export function examplesOf(
   { run, data }: Pick<Genesis, 'run' | 'data'>,
@@ -269,45 +265,6 @@ export function examplesOf(
 
 /** The run's stop rule, and the one that the user asked for if it differs. */
 export type StopRules = Pick<PeerSetup, 'stop' | 'requestedStop'>
-
-/** The setup for a peer's part in its cluster's own swarm, which lasts as long as the upper swarm. */
-export function clusterSetup(setup: PeerSetup): PeerSetup {
-  const { self, run, clusters, shardSizes: sizes } = setup
-  return {
-    ...setup,
-    run: clusterRun(run),
-    stop: {},
-    requestedStop: undefined,
-    clusters: [self.cluster],
-    shardSizes: shardsOf(sizes, clusters.indexOf(self.cluster), clusters.length),
-  }
-}
-
-/** The setup for holding the outer state of the upper swarm, where rounds have no data of their own. */
-export function holderSetup(setup: PeerSetup, hierarchy: HierarchyConfig): PeerSetup {
-  const { self, run, clusters } = setup
-  return {
-    ...setup,
-    self: { ...self, role: 'holder' },
-    run: upperRun(run, hierarchy, clusters.length),
-    shardSizes: noData,
-    scheduleSteps: noData,
-    isUpper: true,
-    isStreamed: false,
-  }
-}
-
-/** The setup for a whole cluster as a worker of the upper swarm. @param replicas those of the cluster */
-export function speakerSetup(
-  setup: PeerSetup,
-  hierarchy: HierarchyConfig,
-  replicas: readonly PeerId[],
-): PeerSetup {
-  const { cluster } = setup.self
-  const addresses = clusterAddresses(replicas)
-  const self = { id: clusterPeer(cluster), name: cluster, cluster, addresses, role: 'worker' } as const
-  return { ...holderSetup(setup, hierarchy), self, held: null, requestedStop: undefined }
-}
 
 /** The cluster of a peer whose network is unknown. Where clusters average their updates, none may span a slow link. */
 export const defaultCluster = ({ run, clusters }: Pick<Genesis, 'run' | 'clusters'>): string =>

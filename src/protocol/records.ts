@@ -20,7 +20,6 @@ interface Recorded {
 
 /** A fault made on purpose; `peers` are the affected ones or, in a split, those of the cluster that was cut off. */
 export interface FaultRecord extends Recorded {
-  readonly swarm?: undefined
   readonly type: 'fault'
   readonly what: FaultKind
   readonly peers: readonly string[]
@@ -29,8 +28,6 @@ export interface FaultRecord extends Recorded {
 
 /** A run that had lost the majority of its voters was recovered by force: from now on, `peer` is its only voter. */
 export interface RecoveredRecord extends Recorded {
-  /** The cluster whose own swarm was recovered; absent for the run itself. */
-  readonly swarm?: string
   readonly type: 'recovered'
   readonly epoch: Generation
   /** The last ledger entry that the voter held; later entries that only others had are lost. */

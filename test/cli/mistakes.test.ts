@@ -163,12 +163,8 @@ describe('The command line', () => {
     assert.match(stderr, /--cluster.*letters, digits and hyphens/s)
   })
 
-  it('lists the existing clusters or peers if an unknown one is given', async () => {
+  it('lists the existing peers if an unknown one is given', async () => {
     const file = place.swarm(['one', 'two'])
-    assert.match(
-      (await answer(['up', 'hierarchy', '--cluster', 'c'], place)).stderr,
-      /--cluster c: .*\nwhat to do: choose one of north, /,
-    )
     assert.match(
       (await answer(['peer', file, '--name', 'tow'], place)).stderr,
       /no peer named tow\nwhat to do: did you mean two\?/,

@@ -53,15 +53,12 @@ describe('skein plan', () => {
     assert.match(stderr, /line 4: links has no entry for a and c; add/)
   })
 
-  it('calculates a run that no leader would admit, and shows clusters that would do', async () => {
+  it('calculates a run that no leader would admit, and says so', async () => {
     const { stdout } = await answer(['plan', 'crowd.yaml'], place)
     assert.match(stdout, /^crowd: 10000 peers, 1\S* parameters, on paper/)
-    assert.match(stdout, /flat +10000 +int4 .* refused/)
-    assert.match(stdout, /\n +100 +100 +int4 +5\d\.\d GB /)
-    assert.match(
-      stdout,
-      /a leader admits 1000 members; for more, list several clusters and set run\.hierarchy/,
-    )
+    assert.match(stdout, /flat +int4 /)
+    assert.match(stdout, /\n +100 +int4 /)
+    assert.match(stdout, /a run admits at most 1000 members/)
   })
 
   it('calculates on request that a leader takes m b / W to receive a round', async () => {
@@ -98,20 +95,7 @@ describe('skein plan', () => {
     )
     const { choices }: CrowdPlan = JSON.parse(stdout)
     const [flat, two] = choices.filter(({ codec }) => codec === 'fp32')
-    assert.deepEqual(
-      [two.layout, two.clusters, two.members, two.bytesIn],
-      ['aggregated', 2, 64, flat.bytesIn / 16],
-    )
-  })
-
-  it('lists a hierarchy before aggregation in its JSON, if the file does not aggregate', async () => {
-    const set = ['--set', 'devices.count=4', '--set', 'run.outer.aggregate=false']
-    const { stdout } = await answer(['plan', 'recipe.yaml', ...set, '--on-paper', '--json'], place)
-    const { choices }: CrowdPlan = JSON.parse(stdout)
-    assert.deepEqual(
-      choices.filter(({ codec }) => codec === 'fp32').map(({ layout, members }) => `${layout} ${members}`),
-      ['flat 4', 'hierarchical 2', 'aggregated 4'],
-    )
+    assert.deepEqual([two.layout, two.clusters, two.bytesIn], ['aggregated', 2, flat.bytesIn / 16])
   })
 
   it('goes by the rounds that a recipe chooses for the whole run, and leaves them to it', async () => {
@@ -119,7 +103,7 @@ describe('skein plan', () => {
     const [, chosen] = /H = (\d+) \(chosen by its recipe\)/.exec(stdout) ?? assert.fail(stdout)
     const [, taken] = /round +\S+ s, (\S+) steps/.exec(stdout) ?? assert.fail(stdout)
     assert.ok(Number(chosen) > 30 && Math.abs(Number(taken) / Number(chosen) - 1) < 0.2, stdout)
-    assert.doesNotMatch(stdout, /hierarchical|run\.localSteps/)
+    assert.doesNotMatch(stdout, /run\.localSteps/)
   })
 
   const cases: [what: string, set: string[], shown: RegExp][] = [
@@ -128,7 +112,6 @@ describe('skein plan', () => {
       ['run.inner.method=gradient', 'run.localSteps=1', 'devices.secondsPerStep=[10]'],
       /localSteps=1 .*With single gradients, probing for faulty workers is off/s,
     ],
-    ['training without a leader', ['run.apart=train'], /^(?!.*hierarchical)/s],
     [
       'a limit in steps',
       ['devices.count=4', 'links.0.bytesPerSecond=2e4'],

@@ -9,12 +9,13 @@ import { entryCodec } from '../../src/peer/durable-log.js'
 import { saveGenesis } from '../../src/peer/join/founding.js'
 import { lockPeer } from '../../src/peer/store/folder-lock.js'
 import { ReplicaLog } from '../../src/peer/store/replica-log.js'
-import { peerPaths, type ReplicaPaths, runPaths } from '../../src/peer/store/run-paths.js'
+import { type PeerPaths, peerPaths, runPaths } from '../../src/peer/store/run-paths.js'
 import { saveSnapshot } from '../../src/peer/store/snapshot.js'
 import { withMember } from '../../src/protocol/core/ledger/ledger.js'
 import { snapshotOf } from '../../src/protocol/outer/snapshot.js'
-import { type PeerStatus, type SwarmStatus, unknownSwarmStatus } from '../../src/protocol/ports/status.js'
+import type { PeerStatus } from '../../src/protocol/ports/status.js'
 import { runSchema } from '../../src/protocol/swarmfile/run-schema.js'
+import { blankStatus } from '../peer/status/blank-status.js'
 import { ledgerOf } from '../protocol/core/driven.js'
 import { answer } from './answers.js'
 import { Workplace } from './processes.js'
@@ -25,7 +26,7 @@ const voters = ['alice', 'bob', 'carol'].map((name) => ({ name, id: idOf(name) }
 const unnamed = ledgerOf(voters.map(({ id }) => id))
 const members = voters.map(({ id, name }) => ({ ...unnamed.members.get(id)!, id, name }))
 const ledger = members.reduce(withMember, unnamed)
-const standing: SwarmStatus = { ...unknownSwarmStatus, term: 1, leader: voters[0], voters }
+const standing = { ...blankStatus, term: 1, leader: voters[0], voters }
 
 describe('skein recover', () => {
   const place = new Workplace()
@@ -36,7 +37,7 @@ describe('skein recover', () => {
   const peerFolder = (folder: string, name: string) => peerPaths(join(place.folder, folder), name)
 
   /** Three voters, whose ledger has one entry after the snapshot. */
-  async function makeReplica(paths: ReplicaPaths, self: string): Promise<void> {
+  async function makeReplica(paths: PeerPaths, self: string): Promise<void> {
     mkdirSync(join(paths.replica, '..'), { recursive: true })
     writeFileSync(paths.replica, self)
     const outer = { theta: Float32Array.of(1, 2), slots: {}, phases: [0] }
@@ -48,31 +49,25 @@ describe('skein recover', () => {
     await log.close()
   }
 
-  async function makeRun(folder: string, run: object): Promise<void> {
-    const isHierarchical = 'hierarchy' in run
+  async function makeRun(folder: string): Promise<void> {
     for (const { name, id } of voters) {
       const paths = peerFolder(folder, name)
       await makeReplica(paths, id)
-      if (isHierarchical) await makeReplica(paths.upper, id)
       writeFileSync(paths.key, 'key')
       const status: PeerStatus = {
         ...{ ...standing, name, id, cluster: 'lake', pid: 1, run: 'a'.repeat(64) as PeerStatus['run'] },
-        ...{ time: '2026-01-01T00:00:00.000Z', parent: null, members: [], revoked: [], addresses: [] },
+        ...{ time: '2026-01-01T00:00:00.000Z', members: [], revoked: [], addresses: [] },
         ...{ paths: [], refusals: {}, phase: 'training' as const },
-        above: isHierarchical ? { ...standing, clusters: [] } : null,
       }
       writeFileSync(paths.status, JSON.stringify(status))
     }
     await saveGenesis(runPaths(join(place.folder, folder)).genesis, {
-      ...{ format: 1, name: folder, run: runSchema.parse(run), clusters: [{ name: 'lake' }] },
+      ...{ format: 1, name: folder, run: runSchema.parse({}), clusters: [{ name: 'lake' }] },
       ...{ data: { content: 'a'.repeat(64), vocabulary: 256, trainTokens: 900, heldOutTokens: 100 } },
       ...{ founder: voters[0].id, nonce: '1' },
     })
   }
-  before(async () => {
-    await makeRun('three', {})
-    await makeRun('two', { hierarchy: {} })
-  })
+  before(() => makeRun('three'))
 
   it('changes nothing while the peer is running', async () => {
     const lock = await lockPeer(peerFolder('three', 'carol').lock, 'carol')
@@ -116,28 +111,6 @@ describe('skein recover', () => {
     assert.deepEqual(held.entries.at(-1), { ...configured, index: 7, term: 2 })
     const now = await statusOf('three')
     assert.deepEqual([now.voters, now.leader, now.epoch], [['carol'], null, 1])
-  })
-
-  it('recovers either the upper swarm or that of a single cluster', async () => {
-    const asked = await recover('two', 'bob', '--above')
-    assert.equal(asked.code, 6, asked.stderr)
-    assert.match(asked.stdout, /^bob has the ledger of the upper swarm up to entry 6/)
-    assert.match(asked.stderr, /nothing was changed[\s\S]*recover two --name bob --above --force/)
-    const above = await recover('two', 'bob', '--above', '--force')
-    assert.deepEqual([above.code, above.stderr], [0, ''])
-    const own = await recover('two', 'carol', '--force')
-    assert.deepEqual([own.code, own.stderr], [0, ''])
-    const { voters: allAbove, epoch, clusters } = await statusOf('two')
-    assert.deepEqual([allAbove, epoch], [['bob'], 1])
-    assert.deepEqual([clusters[0].voters, clusters[0].epoch], [['carol'], 1])
-    const events = readFileSync(join(place.folder, 'two/events.jsonl'), 'utf8').trimEnd().split('\n')
-    assert.deepEqual(
-      events.map((line) => JSON.parse(line).swarm),
-      [undefined, 'lake'],
-    )
-    const none = await recover('three', 'bob', '--above')
-    assert.equal(none.code, 2)
-    assert.match(none.stderr, /--above: the run in three has no upper swarm/)
   })
 
   it('rejects a missing folder, an unknown peer, and a peer that never was a replica', async () => {

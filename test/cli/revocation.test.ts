@@ -1,8 +1,9 @@
-// Which peers `skein revoke` refuses to revoke, and which voter it asks.
+// Which peers `skein revoke` refuses to revoke.
 import assert from 'node:assert/strict'
 import { peerId, type RunId } from '../../src/base/ids.js'
-import { checkRevocable, votersAmong } from '../../src/cli/revocation.js'
-import { type PeerStatus, type UpperStatus, unknownSwarmStatus } from '../../src/protocol/ports/status.js'
+import { checkRevocable } from '../../src/cli/revocation.js'
+import type { PeerStatus } from '../../src/protocol/ports/status.js'
+import { blankStatus } from '../peer/status/blank-status.js'
 
 const idOf = (name: string) => peerId(`id-${name}`)
 const named = (name: string) => ({ name, id: idOf(name) })
@@ -11,15 +12,12 @@ interface Swarm {
   readonly voters: readonly string[]
   readonly next?: readonly string[]
   readonly gone?: readonly string[]
-  readonly above?: readonly string[]
 }
 
-/** The status of a peer in a run with these voters, or in the cluster lake, with these voters in the upper swarm. */
-function statusOf(name: string, { voters, next, gone = [], above }: Swarm): PeerStatus {
-  const abovePart: UpperStatus | null =
-    above === undefined ? null : { ...unknownSwarmStatus, voters: above.map(named), clusters: [] }
+/** The status of a peer in a run with these voters. */
+function statusOf(name: string, { voters, next, gone = [] }: Swarm): PeerStatus {
   return {
-    ...unknownSwarmStatus,
+    ...blankStatus,
     ...named(name),
     cluster: 'lake',
     pid: 1,
@@ -27,8 +25,6 @@ function statusOf(name: string, { voters, next, gone = [], above }: Swarm): Peer
     time: '',
     voters: voters.map(named),
     next: next?.map(named) ?? null,
-    above: abovePart,
-    parent: null,
     members: voters.map((voter) => {
       return { ...named(voter), cluster: 'lake', replica: true, present: !gone.includes(voter), reach: 'lan' }
     }),
@@ -51,16 +47,11 @@ describe('skein revoke', () => {
     )
   })
 
-  it('refuses to revoke the only voter of a run, a cluster or the upper swarm, and says what to do', () => {
-    const alone = { voters: ['anas'] }
-    const only = (swarm: string) => ({
-      message: new RegExp(`^anas is the only voter of ${swarm}: `),
+  it('refuses to revoke the only voter of a run, and says what to do', () => {
+    assert.throws(() => check('anas', statusOf('anas', { voters: ['anas'] })), {
+      message: /^anas is the only voter of the run: /,
       remedy: /once others vote/,
     })
-    assert.throws(() => check('anas', statusOf('anas', alone)), only('the run'))
-    assert.throws(() => check('anas', statusOf('anas', { ...alone, above: ['anser'] })), only('cluster lake'))
-    const above = statusOf('anas', { voters: ['anser', 'anas', 'aythya'], above: ['anas'] })
-    assert.throws(() => check('anas', above), only('the upper swarm'))
   })
 
   it('still counts a peer as the only voter while others are about to become voters', () => {
@@ -84,14 +75,5 @@ describe('skein revoke', () => {
     check('aythya', status)
     check('anas', statusOf('anser', { voters }))
     check('branta', statusOf('anser', { voters: ['anser'] }))
-  })
-
-  it('asks a local voter, preferably one in the upper swarm', () => {
-    const voters = ['anser', 'anas', 'aythya']
-    const peers = ['branta', 'anas', 'anser'].map((name) => statusOf(name, { voters, above: ['anser'] }))
-    assert.deepEqual(
-      votersAmong(peers).map(({ name }) => name),
-      ['anser', 'anas'],
-    )
   })
 })

@@ -99,9 +99,9 @@ describe('A revoked machine', () => {
   })
 })
 
-describe('A revoked machine of a hierarchical run', () => {
+describe('A revoked machine of a run with clusters', () => {
   const { found, joins, staysOut, succeed } = workplace({
-    run: { ...run, hierarchy: { contributions: 2 } },
+    run: { ...run, outer: { aggregate: true } },
     clusters: [{ name: 'north' }, { name: 'south' }],
     peers: [
       { name: 'anser', cluster: 'north' },
@@ -111,7 +111,7 @@ describe('A revoked machine of a hierarchical run', () => {
 
   it('cannot use its ticket in another cluster', async () => {
     const founder = found()
-    const [old] = ticketsIn(await founder.shows(/"type":"applied".*"worker":"south"/))
+    const [old] = ticketsIn(await founder.shows(/"type":"applied".*"worker":"branta"/))
     await joins('attic', old, '--cluster', 'south', '--role', 'worker')
     await succeed('revoke', 'run', 'attic')
     // Each of the two peers has printed a ticket, and the founder replaces its own.

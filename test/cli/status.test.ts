@@ -1,15 +1,10 @@
 // The status of a run: how the reports of its peers are combined.
 import assert from 'node:assert/strict'
-import { assignmentId, peerId, runId } from '../../src/base/ids.js'
+import { peerId, runId } from '../../src/base/ids.js'
 import { overviewOf, type ReportedStatus } from '../../src/cli/output/overview.js'
 import { statusLines } from '../../src/cli/output/status-lines.js'
 import { describeFaultTolerance } from '../../src/protocol/core/ledger/configuration.js'
-import {
-  type NamedPeer,
-  type PeerStatus,
-  type UpperStatus,
-  unknownSwarmStatus,
-} from '../../src/protocol/ports/status.js'
+import type { NamedPeer, PeerStatus } from '../../src/protocol/ports/status.js'
 import { peerStatusSchema } from '../../src/protocol/wire/status.js'
 import { choice } from '../views/records.js'
 
@@ -42,8 +37,6 @@ function said(
     voters: voters?.map(named) ?? null,
     next: next?.map(named) ?? null,
     tolerance: voters === null ? null : describeFaultTolerance(voters.length),
-    above: null,
-    parent: null,
     members: [],
     revoked: [],
     addresses: [],
@@ -198,72 +191,6 @@ describe('The status of a run', () => {
     assert.match(told, /gateway +south has none: .* --relay/)
     assert.doesNotMatch(text(stopped(said('anser', { members, finished: 'done' }))), /gateway|online/)
     assert.doesNotMatch(text(running(said('anser', { members: members.slice(0, 1) }))), /gateway/)
-  })
-
-  it('shows the upper swarm of a hierarchical run, and what each cluster has reported and merged', () => {
-    const voters = ['anser', 'branta']
-    const account = {
-      speaker: named('branta'),
-      present: true,
-      reports: 4,
-      contributions: 12,
-      reported: 19,
-      given: 20,
-    }
-    const above: UpperStatus = {
-      ...unknownSwarmStatus,
-      term: 5,
-      leader: named('anser'),
-      voters: voters.map(named),
-      tolerance: describeFaultTolerance(2),
-      version: 20,
-      committed: 90,
-      clusters: [{ cluster: 'south', ...account }],
-    }
-    const parent = { merged: 18, round: assignmentId(80), collected: 2, wanted: 6, reporting: true }
-    const unknown = { ...unknownSwarmStatus, clusters: [] }
-    const told = [
-      running(said('cygnus', { term: 9, version: 70, above: unknown })),
-      running(said('anser', { version: 60, voters: ['anser'], above })),
-      running(
-        said('branta', {
-          cluster: 'south',
-          leader: 'branta',
-          version: 40,
-          voters: ['branta'],
-          above,
-          parent,
-        }),
-      ),
-    ]
-    const { leader, term, version, clusters, peers } = report(...told)
-    assert.deepEqual([leader, term, version], ['anser', 5, 20])
-    assert.deepEqual(
-      clusters.map(({ cluster, leader: own, version: at }) => [cluster, own, at]),
-      [
-        ['north', 'anser', 60],
-        ['south', 'branta', 40],
-      ],
-    )
-    assert.deepEqual(
-      peers.map(({ name, role, above: part }) => [name, role, part]),
-      [
-        ['cygnus', 'worker', null],
-        ['anser', 'leader', 'leader'],
-        ['branta', 'leader', 'voter'],
-      ],
-    )
-    const lines = text(...told)
-    assert.match(lines, /^cluster south\n {2}leader +branta leads term 3\n {2}voters +branta: one voter/m)
-    assert.match(lines, /if branta fails: the cluster has no leader until a majority is back/)
-    assert.match(
-      lines,
-      /reports +4 applied by the upper swarm, with 12 contributions, the latest as version 19; the speaker is branta, in a round from version 20/,
-    )
-    assert.match(
-      lines,
-      /merged +version 18 of the upper swarm; 2 of 6 contributions collected .*, and one report is in flight/,
-    )
   })
 
   it('does not claim to know the voters if the peer keeps no ledger', () => {

@@ -54,9 +54,8 @@ class Swarm {
     this.says(name, { type: 'listening', id: peerId(name), addresses: [`/${name}`], ticket: null })
   }
 
-  says(name: string, report: Report, cluster?: string): void {
-    const about = cluster === undefined ? {} : { swarm: cluster }
-    const record = { time: '2026-01-01T00:00:00.000Z', peer: name, ...about, ...report }
+  says(name: string, report: Report): void {
+    const record = { time: '2026-01-01T00:00:00.000Z', peer: name, ...report }
     this.#listeners.get(name)?.message({ kind: 'record', record })
   }
 
@@ -152,19 +151,6 @@ describe('A swarm on one machine', () => {
     swarm.stops('branta')
     const end = await swarm.end
     assert.ok(end.kind === 'failed' && /peer cygnus ended unexpectedly/.test(end.error.message))
-  })
-
-  it('counts only the voters of the upper swarm in a hierarchical run', async () => {
-    const swarm = new Swarm(three)
-    swarm.begins(three)
-    const theirs = { voters: ['anser'], next: null, reason: 'it founded the swarm' }
-    swarm.says('anser', { type: 'voters', ...theirs }, 'north')
-    swarm.dies('anser')
-    assert.deepEqual(swarm.signals, [])
-    assert.match(swarm.notes.join(), /the others continue/)
-    swarm.leads('branta', 2)
-    for (const name of ['branta', 'cygnus']) swarm.finishes(name)
-    assert.deepEqual(await swarm.end, { kind: 'finished' })
   })
 
   it('continues if its leader is told to stop and others can lead', async () => {
@@ -267,10 +253,10 @@ describe('A swarm on one machine', () => {
   })
 
   it('stops its peers together, unless a peer on another machine can continue without them', () => {
-    const stopped = (...reports: readonly (readonly [Report, swarm?: string])[]) => {
+    const stopped = (...reports: readonly Report[]) => {
       const swarm = new Swarm(three)
       swarm.begins(three)
-      for (const [report, cluster] of reports) swarm.says('anser', report, cluster)
+      for (const report of reports) swarm.says('anser', report)
       swarm.supervisor.interrupt(1)
       for (const name of three) swarm.stops(name)
       return swarm.signals
@@ -286,10 +272,9 @@ describe('A swarm on one machine', () => {
       cluster: 'north',
       reason: 'stopped by its user',
     }
-    assert.deepEqual(stopped([joined('branta')], [joined('dafila', false)]), all('all-stop'))
-    assert.deepEqual(stopped([joined('dafila')]), all('SIGINT'))
-    assert.deepEqual(stopped([joined('dafila')], [left]), all('all-stop'))
-    assert.deepEqual(stopped([joined('dafila')], [joined('dafila'), 'north'], [left]), all('SIGINT'))
+    assert.deepEqual(stopped(joined('branta'), joined('dafila', false)), all('all-stop'))
+    assert.deepEqual(stopped(joined('dafila')), all('SIGINT'))
+    assert.deepEqual(stopped(joined('dafila'), left), all('all-stop'))
   })
 })
 

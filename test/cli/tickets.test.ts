@@ -57,8 +57,6 @@ describe('From a run folder', () => {
       voters: [anser],
       next: null,
       tolerance: null,
-      above: null,
-      parent: null,
       members: [],
       revoked: [],
       addresses,

@@ -203,9 +203,9 @@ describe('The gossip cache', () => {
 
 describe('Topics', () => {
   it('are allowed if they belong to the run, or to any run while none is known', () => {
-    const ledger = topicName(RUN, { kind: 'ledger' }, null)
+    const ledger = topicName(RUN, { kind: 'ledger' })
     assert.equal(ledger, `skein/${RUN}/ledger`)
-    assert.equal(topicName(RUN, { kind: 'gradients', cluster: 'east' }, null), `skein/${RUN}/gradients/east`)
+    assert.equal(topicName(RUN, { kind: 'gradients', cluster: 'east' }), `skein/${RUN}/gradients/east`)
     assert(isTopicOf(RUN, ledger))
     assert(isTopicOf(null, ledger))
     assert(!isTopicOf(OTHER_RUN, ledger))

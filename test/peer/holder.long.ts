@@ -36,12 +36,8 @@ describe('A peer whose role is to hold the model', () => {
     return `${error.message}; ${error.remedy}`
   }
 
-  it('cannot found a run, or join one in which each cluster has its own model', async () => {
+  it('cannot found a run', async () => {
     const founding = nest.start({ name: 'anser', founder: true, swarm: tinySwarm(), role: 'holder' })
     assert.match(await refusal(founding.ended), /founds the run.*let this one join/)
-    const swarm = tinySwarm({ ...endless, hierarchy: {}, startPeers: 1 }, ['heron', 'branta'])
-    const heron = nest.start({ name: 'heron', founder: true, swarm })
-    const keeper = nest.start({ name: 'keeper', ...holder, ...(await ticketOf(heron)) })
-    assert.match(await refusal(keeper.ended), /in this run each cluster has its own model.*leave out --role/)
   })
 })

@@ -188,3 +188,6 @@ export async function ticketOf(peer: ReturnType<Nest['start']>) {
   const { run, addresses } = readTicket(ticket)
   return { run, bootstrap: addresses }
 }
+
+export const addressOf = async (peer: RunningPeer): Promise<string> =>
+  (await peer.next('listening')).addresses[0]

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict'
 import { type RunRecord, recordsOf } from '../../src/protocol/records.js'
 
-/** All records of one version of a swarm have the same digests of the parameters and of the outer state. */
+/** All records of one version have the same digests of the parameters and of the outer state. */
 export function assertSameDigests(records: readonly RunRecord[]): void {
   const all = recordsOf(records, 'digest')
-  for (const { swarm, version, peer, digest, stateDigest } of all) {
-    const first = all.find((record) => record.swarm === swarm && record.version === version)!
-    const where = `version ${version} of ${swarm ?? 'the run'} on ${peer} and on ${first.peer}`
+  for (const { version, peer, digest, stateDigest } of all) {
+    const first = all.find((record) => record.version === version)!
+    const where = `version ${version} on ${peer} and on ${first.peer}`
     assert.deepEqual([digest, stateDigest], [first.digest, first.stateDigest], where)
   }
 }

@@ -1,17 +1,15 @@
-// `skein stop --everywhere` in a run whose clusters are swarms of their own.
+// `skein stop --everywhere` in a run with clusters.
 import assert from 'node:assert/strict'
 import { answer } from '../cli/answers.js'
-import { addressOf, hierarchy, nest } from './clusters.js'
+import { addressOf, endless, Nest, tinySwarm } from './peers.js'
 
-describe('A hierarchical run that is stopped everywhere', () => {
+describe('A run that is stopped everywhere', () => {
+  const nest = new Nest(100)
   beforeEach(() => nest.open())
   afterEach(() => nest.close())
 
   it('also stops the workers of other clusters', async () => {
-    const swarm = hierarchy({ stop: { versions: 1_000_000 } }, [
-      ['anser', 'north'],
-      ['branta', 'south'],
-    ])
+    const swarm = tinySwarm({ ...endless, startPeers: 1 }, ['anser', 'branta'])
     const anser = nest.start({ name: 'anser', founder: true, swarm })
     const bootstrap = [await addressOf(anser)]
     const branta = nest.start({ name: 'branta', bootstrap, swarm })
@@ -23,7 +21,7 @@ describe('A hierarchical run that is stopped everywhere', () => {
       role: 'worker',
     })
     await olor.next('contributed')
-    await branta.next('digest', (record) => record.swarm === undefined && record.version > 0)
+    await branta.next('digest', (record) => record.version > 0)
     const { stdout, stderr } = await answer(['stop', nest.folder('anser'), '--everywhere'])
     assert.match(stdout, /on other machines: branta/, stderr)
     for (const peer of [anser, branta, olor]) {

@@ -231,21 +231,3 @@ export const digest = (second: number, peer: string, version: number): EventReco
 
 export const stateAfter = (records: readonly EventRecord[], from: SwarmState = unseenSwarm()): SwarmState =>
   records.reduce(afterRecord, from)
-
-/** Records of a hierarchical run: two contributions in the cluster north, and the report that combines them. */
-export function clusterRecords(): EventRecord[] {
-  const own = (record: EventRecord): EventRecord => ({ ...record, swarm: 'north' })
-  const leader = (name: string) =>
-    at(2, name, { type: 'leader', term: 1, leader: name, id: peerId(`id-${name}`), reason: 'founded it' })
-  const id = peerId('cluster:north')
-  return [
-    leader('anser'),
-    own(leader('branta')),
-    own(joined(2, 'anser')),
-    own(joined(2, 'branta')),
-    at(3, 'north', { type: 'joined', name: 'north', id, cluster: 'north', replica: false }),
-    own(applied(4, 1, 'anser', 'branta')),
-    own(applied(5, 2, 'branta', 'branta')),
-    { ...applied(6, 1, 'north'), steps: 2 } as EventRecord,
-  ]
-}

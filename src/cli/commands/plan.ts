@@ -210,13 +210,10 @@ function settingsOf(
   file: SwarmFile,
   isOfRecipe: boolean,
 ): readonly string[] {
-  const layouts = layoutsOf(file)
-  const hierarchy = layout === 'hierarchical' ? `run.hierarchy.codec=${codec}` : 'run.hierarchy=null'
   const settings = [
     ...(isOfRecipe ? [] : [`run.localSteps=${localSteps}`]),
     `run.compression.codec=${codec}`,
-    ...(layouts.includes('hierarchical') ? [hierarchy] : []),
-    ...(layouts.includes('aggregated') ? [`run.outer.aggregate=${layout === 'aggregated'}`] : []),
+    ...(layoutsOf(file).includes('aggregated') ? [`run.outer.aggregate=${layout === 'aggregated'}`] : []),
   ]
   return settings.map((setting) => `--set ${quoted(setting)}`)
 }

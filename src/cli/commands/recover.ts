@@ -7,7 +7,6 @@ import { type RecoveryPlan, recover } from '../forced-recovery.js'
 
 interface RecoverOptions {
   readonly name: string
-  readonly above: boolean
   readonly force: boolean
 }
 
@@ -23,16 +22,8 @@ export function addRecover(program: Command, { io }: CommandContext, exit: (code
       '--name <name>',
       'replica that becomes the only voter; it must not be running; example: --name branta',
     )
-    .option(
-      '--above',
-      "in a hierarchical run, recovers the upper swarm instead of the replica's own cluster; example: --name branta --above",
-      false,
-    )
     .option('--force', 'carries out the recovery; example: --name branta --force', false)
-    .addHelpText(
-      'after',
-      '\nExamples:\n  skein recover runs/trio --name branta --force\n  skein recover runs/hierarchy --name branta --above --force',
-    )
+    .addHelpText('after', '\nExample:\n  skein recover runs/trio --name branta --force')
     .action(async (folder: string, options: RecoverOptions) => {
       const { force } = options
       const plan = await recover({ folder, ...options })
@@ -42,27 +33,21 @@ export function addRecover(program: Command, { io }: CommandContext, exit: (code
     })
 }
 
-const ledgerOf = {
-  run: 'the ledger',
-  cluster: "its cluster's ledger",
-  above: 'the ledger of the upper swarm',
-} as const
-
-const stateLine = ({ name, swarm, last, snapshot }: RecoveryPlan): string =>
-  `${name} has ${ledgerOf[swarm]} up to entry ${last.index} of term ${last.term}; its newest snapshot is version ${snapshot.version}, at entry ${snapshot.index}`
+const stateLine = ({ name, last, snapshot }: RecoveryPlan): string =>
+  `${name} has the ledger up to entry ${last.index} of term ${last.term}; its newest snapshot is version ${snapshot.version}, at entry ${snapshot.index}`
 
 function planLines(plan: RecoveryPlan): string[] {
-  const { name, swarm, voters, last, generation } = plan
+  const { name, voters, last, generation } = plan
   const others = voters.filter((voter) => voter !== name)
   const names = others.join(', ')
   return [
     stateLine(plan),
     `voters now: ${voters.join(', ')}`,
-    `with --force, ${name} becomes the only voter, and ${subjectOf[swarm]} continues from entry ${last.index} in recovery generation ${generation}:`,
+    `with --force, ${name} becomes the only voter, and the run continues from entry ${last.index} in recovery generation ${generation}:`,
     ...(others.length === 0
       ? ['  - it already is the only voter: there is nothing to lose and nothing to gain']
       : [
-          `  - entries after ${last.index} that ${names} acknowledged without ${name} are lost, together with the contributions they applied; ${lossNotes[swarm]}`,
+          `  - entries after ${last.index} that ${names} acknowledged without ${name} are lost, together with the contributions they applied; their data will be trained on again`,
           `  - ${names} will never vote again; peers that come back rejoin the run as new members`,
           `  - only do this if too few of ${names} will ever come back; otherwise the run splits in two`,
         ]),
@@ -70,24 +55,14 @@ function planLines(plan: RecoveryPlan): string[] {
   ]
 }
 
-const subjectOf = { run: 'the run', cluster: 'its cluster', above: 'the upper swarm' } as const
-
-const lossNotes = {
-  run: 'their data will be trained on again',
-  cluster:
-    'their data will be trained on again; progress that the cluster has not reported is dropped too, as some of it may already count in the upper swarm',
-  above:
-    'a cluster whose report was among them sends it again, unless it was told that the report was applied',
-} as const
-
 const doneLines = (plan: RecoveryPlan): string[] => [
   stateLine(plan),
-  `${plan.name} is now the only voter, in recovery generation ${plan.generation}; ${subjectOf[plan.swarm]} continues from entry ${plan.last.index} once you restart it with --resume`,
+  `${plan.name} is now the only voter, in recovery generation ${plan.generation}; the run continues from entry ${plan.last.index} once you restart it with --resume`,
 ]
 
-const notForced = (folder: string, { name, above }: RecoverOptions): UserError =>
+const notForced = (folder: string, { name }: RecoverOptions): UserError =>
   new UserError(
     'refused',
     'nothing was changed; the lines above say what --force would do',
-    `if the others are gone for good, run ${commandLine(['recover', folder, '--name', name, ...(above ? ['--above'] : []), '--force'])}`,
+    `if the others are gone for good, run ${commandLine(['recover', folder, '--name', name, '--force'])}`,
   )

@@ -11,10 +11,10 @@ import { isTicket, readTicket } from '../../protocol/wire/ticket.js'
 import { ticketLimitsText } from '../../views/format/ticket-text.js'
 import { commandLine } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { founderIn, type LocalPeerFolder, peersOfFolder } from '../local-peers.js'
+import { founderIn, peersOfFolder } from '../local-peers.js'
 import { withProgress } from '../output/progress.js'
 import { awaitStarted } from '../peer-requests.js'
-import { checkRevocable, isUpperVoter, votersAmong } from '../revocation.js'
+import { checkRevocable, isVoter } from '../revocation.js'
 
 interface RevokeOptions {
   readonly reason: string
@@ -34,7 +34,7 @@ export function addRevoke(program: Command, context: CommandContext, exit: (code
     .argument('<who>', 'name or id of a peer; or a ticket, or the id that `skein ticket` printed for one')
     .summary('permanently removes a peer, or all who joined with a ticket')
     .description(
-      "Permanently revokes a peer's membership of a run: every other peer disconnects from it, and the tickets it issued and the certificates it signed become void. Everyone it invited is revoked too. The ticket that it came with admits no new machines, so a new one is printed; others who joined with it stay. Given a ticket or its id, nobody can join with that ticket any more, and everyone who did is revoked. A voter running on this machine requests it; if the leader is to be revoked, it hands over first. The founder and the only voter cannot be revoked. In a hierarchical run, a voter of the upper swarm removes the peer from all clusters, any other voter only from its own.",
+      "Permanently revokes a peer's membership of a run: every other peer disconnects from it, and the tickets it issued and the certificates it signed become void. Everyone it invited is revoked too. The ticket that it came with admits no new machines, so a new one is printed; others who joined with it stay. Given a ticket or its id, nobody can join with that ticket any more, and everyone who did is revoked. A voter running on this machine requests it; if the leader is to be revoked, it hands over first. The founder and the only voter cannot be revoked.",
     )
     .option(
       '--reason <text>',
@@ -46,10 +46,13 @@ export function addRevoke(program: Command, context: CommandContext, exit: (code
       '\nExamples:\n  skein revoke runs/trio attic --reason "stolen laptop"\n  skein revoke runs/trio skein1...',
     )
     .action(async (folder: string, text: string, { reason }: RevokeOptions) => {
-      const isVoter = ({ status }: LocalPeerFolder) => status !== null && votersAmong([status]).length > 0
-      const started = await awaitStarted(context.io, folder, isVoter)
+      const started = await awaitStarted(
+        context.io,
+        folder,
+        ({ status }) => status !== null && isVoter(status),
+      )
       const peers = started.flatMap(({ running, status }) => (running && status) || [])
-      const voters = votersAmong(peers)
+      const voters = peers.filter(isVoter)
       const founder = hasGroup(folder) ? await founderIn(folder) : undefined
       const isBetweenRuns = voters.length === 0 && founder?.running === false
       if (voters.length === 0 && !isBetweenRuns) throw noVoter(folder)
@@ -73,7 +76,7 @@ export function addRevoke(program: Command, context: CommandContext, exit: (code
       const { writeRevokeRequest } = await import('../../peer/status/revoke-requests.js')
       writeRevokeRequest(peerPaths(folder, voter.name).orders, { shutOut: who, reason })
       await withProgress(context.io, 'revoking', () => waitUntilRevoked(folder, who, voter))
-      context.io.stdout.write(`${name} is revoked${scopeNote(voter)}: ${reason}\n`)
+      context.io.stdout.write(`${name} is revoked: ${reason}\n`)
       await printNewTicket(context, folder, voter)
       exit(0)
     })
@@ -125,22 +128,13 @@ const noVoter = (folder: string) =>
   )
 
 /** The error for a voter asked to revoke itself. The others would disconnect it before it learned the result. */
-function noOtherVoter(self: PeerStatus): UserError {
-  const { name, id } = self
-  const { voters } = isUpperVoter(self) && self.above !== null ? self.above : self
+function noOtherVoter({ name, id, voters }: PeerStatus): UserError {
   const others = voters?.flatMap((voter) => (voter.id === id ? [] : [voter.name])) ?? []
   return new UserError(
     'refused',
     `${name} is the only voter running here, and cannot revoke itself`,
     `run the command on the machine of another voter: ${others.join(', ')}`,
   )
-}
-
-function scopeNote(status: PeerStatus): string {
-  if (status.above === null || isUpperVoter(status)) return ''
-  const voters = status.above.voters?.map(({ name }) => name).join(', ') ?? ''
-  const whom = voters === '' ? 'a voter of the upper swarm' : `one of ${voters}`
-  return ` in cluster ${status.cluster} only (for the whole run, use the machine of ${whom})`
 }
 
 /** @throws UserError if it is neither the name of a member, nor an id or a ticket */

@@ -9,7 +9,6 @@ import { isLoopbackOnly } from '../../protocol/ports/paths.js'
 import { obstacleTo } from '../../protocol/swarmfile/combinations.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import type { Io } from '../io.js'
-import { checkCluster } from '../options/run-options.js'
 import { withProgress } from '../output/progress.js'
 import { checkTable } from './check-table.js'
 import {
@@ -80,7 +79,6 @@ export async function planSome(
   hosts: readonly Host[],
   { swarm, options, earlier, connector, running }: Planning,
 ): Promise<HostPlan> {
-  for (const { cluster } of hosts) checkCluster(cluster, swarm)
   const all = await checkHosts(hosts, settingsOf(swarm, options), connector, running)
   const checks = all.filter(({ host }) => !running?.checks.some((check) => check.host === host))
   await forEachHealthy(checks, async (check) => {

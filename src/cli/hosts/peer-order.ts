@@ -40,15 +40,9 @@ function ownInputs(
 ): { corpus?: string; model?: string } {
   if (isHolder) return {}
   const own = peers.find((peer) => peer.name === name)
-  const foundsCluster =
-    run.hierarchy !== undefined &&
-    own !== undefined &&
-    own === peers.find(({ cluster }) => cluster === own.cluster)
   return {
     ...(isPrivate(run) && !isLoop(run) && { corpus: own?.corpus ?? run.data.corpus }),
-    ...((run.model.kind === 'transformers' || (foundsCluster && run.adapter === undefined)) && {
-      model: run.warmStart,
-    }),
+    ...(run.model.kind === 'transformers' && { model: run.warmStart }),
   }
 }
 

@@ -44,22 +44,15 @@ export function decideTakeOver(
 /**
  * Makes the founder the only voter if that is necessary and safe, and otherwise says what the run will wait for.
  *
- * @returns the run's recovery generation; 0 if it has no single ledger here
+ * @returns the run's recovery generation; 0 if it has no ledger here
  */
 export async function takeOverVotes(
   folder: string,
-  { run, peers: [{ name }] }: SwarmFile,
+  { peers: [{ name }] }: SwarmFile,
   absent: readonly HostRecord[],
   tell: (text: string) => void,
 ): Promise<number> {
-  if (run.hierarchy !== undefined) {
-    if (absent.length > 0)
-      tell(
-        `warning: without ${namesOf(absent)}, a cluster or the upper swarm may have no leader; its peers then say how to continue`,
-      )
-    return 0
-  }
-  const request = { folder, name, above: false }
+  const request = { folder, name }
   // A new stage has no ledger yet, and the founder itself reports a damaged one.
   const plan = await recover({ ...request, force: false }).catch((error) =>
     error instanceof UserError ? null : Promise.reject(error),

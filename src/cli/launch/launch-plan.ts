@@ -23,7 +23,7 @@ import type { Io } from '../io.js'
 import { peerNames } from '../local-peers.js'
 import { assignmentsFrom, type FromOption } from '../options/from-option.js'
 import { checkCommandIsTyped } from '../options/own-command.js'
-import { assignmentsOf, checkCluster, type RunOptions } from '../options/run-options.js'
+import { assignmentsOf, type RunOptions } from '../options/run-options.js'
 import { ageMs } from '../supervisor/previous-events.js'
 import { checkFixedInputs, setsFixedInput } from './fixed-inputs.js'
 import { beginNextStage, ofEarlierModel } from './next-stage.js'
@@ -214,7 +214,6 @@ async function completed(
   const remedy = () => newRunRemedy(command, original ?? file, request.options, resumed ?? undefined)
   const { swarm, note } = await withStoredRun(read, resumed, options.corpus, changes, noteOn(io), remedy)
   if (note !== null && !isCopy(file)) noteOn(io)(note)
-  checkCluster(options.cluster, swarm)
   checkEffects(
     typed,
     options.listen.length > 0 ? options.listen : swarm.peers.flatMap(({ listen }) => listen),

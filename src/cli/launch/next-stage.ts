@@ -115,6 +115,6 @@ export async function beginNextStage<Options extends RunOptions & { readonly new
 const noNextStage = (folder: string): UserError =>
   new UserError(
     'usage',
-    `--new-data: ${folder} is not the founder's folder of a stopped fine-tune that skein trains itself, with tickets, shared data and no hierarchy`,
+    `--new-data: ${folder} is not the founder's folder of a stopped fine-tune that skein trains itself, with tickets and shared data`,
     `if it is running, end it with ${commandLine(['stop', folder])}; a federated run takes new data without this option; otherwise start a new run with --from ${folder}`,
   )

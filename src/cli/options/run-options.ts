@@ -3,7 +3,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { computeThreads } from '../../base/node/compute-threads.js'
 import { keysOf } from '../../base/records.js'
-import { UserError } from '../../base/user-error.js'
 import {
   commonOptions,
   type OptionName,
@@ -14,7 +13,6 @@ import {
 } from '../../peer/options/table.js'
 import { assignment } from '../../protocol/swarmfile/assignments.js'
 import { type DataLayout, layoutAssignments, layoutKeys } from '../../protocol/swarmfile/data-layout.js'
-import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { addWebOptions, type WebOptions } from '../supervisor/live-page.js'
 
 export interface RunOptions extends ParsedOptions, Omit<WebOptions, 'link'> {
@@ -144,15 +142,4 @@ export function assignmentsOf({
 /** Number of compute threads for each peer if several share this machine. */
 export function threadsFor(asked: number | undefined, localPeers: number): number {
   return asked ?? Math.max(1, Math.floor(computeThreads() / Math.max(1, localPeers)))
-}
-
-/** A hierarchical run has only the clusters of its file. */
-export function checkCluster(cluster: string | undefined, swarm: SwarmFile): void {
-  const known = swarm.clusters.map(({ name }) => name)
-  if (cluster === undefined || swarm.run.hierarchy === undefined || known.includes(cluster)) return
-  throw new UserError(
-    'usage',
-    `--cluster ${cluster}: the file has no such cluster, and a hierarchical run cannot add one`,
-    `choose one of ${known.join(', ')}, or add it to the file's clusters`,
-  )
 }

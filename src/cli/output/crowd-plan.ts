@@ -14,26 +14,22 @@ export const crowdAssumptions = [
 ] as const
 
 export function crowdPlanLines(name: string, plan: CrowdPlan, columns: number): string[] {
-  const { peers, parameters, memory } = plan
-  const isAggregated = plan.choices.some(({ layout }) => layout === 'aggregated')
-  // A hierarchy lacks many features, so it is only suggested where clusters cannot aggregate.
-  const choices = plan.choices.filter(({ layout }) => !isAggregated || layout !== 'hierarchical')
+  const { peers, parameters, memory, choices } = plan
+  const isAggregated = choices.some(({ layout }) => layout === 'aggregated')
   return [
     `${name}: ${peers} peers, ${count(parameters)} parameters, on paper`,
     `  memory  ${bytes(memory.worker)} per device plus activations; replicas need another ${bytes(memory.replica)} for the outer state`,
     '',
     "one leader's work in a round, and the shortest rounds (H local steps) that keep the devices 90 % busy:",
-    ...tableLines(choices, isAggregated ? columnsOf : [...columnsOf, upperColumn], columns),
+    ...tableLines(choices, columnsOf, columns),
     ...(isAggregated
       ? [
           `in the rows with clusters, up to ${maxTeam} machines of a cluster send one average (run.outer.aggregate)`,
         ]
       : []),
-    ...(choices.every(({ isAllowed }) => isAllowed)
+    ...(peers <= maxMembers
       ? []
-      : [
-          `a leader admits ${maxMembers} members; for more, list several clusters and set run.hierarchy in place of run.recipe`,
-        ]),
+      : [`a run admits at most ${maxMembers} members, so the others would be refused`]),
   ]
 }
 
@@ -52,15 +48,10 @@ const time = (seconds: number): string => duration(1000 * seconds)
 
 const columnsOf: readonly Column<CrowdChoice>[] = [
   column('clusters', 0, ({ clusters }) => (clusters === 1 ? 'flat' : String(clusters))),
-  column('members', 0, ({ members }) => String(members)),
   column('codec', 0, ({ codec }) => codec),
   column('receives', 1, ({ bytesIn }) => bytes(bytesIn)),
   column('on its link', 2, ({ lineSeconds }) => time(lineSeconds)),
   column('outer steps', 2, ({ outerSeconds }) => time(outerSeconds)),
-  column('round', 0, ({ isAllowed, roundSeconds }) => (isAllowed ? time(roundSeconds) : '')),
-  column('H', 0, ({ isAllowed, localSteps }) => (isAllowed ? String(localSteps) : 'refused')),
+  column('round', 0, ({ roundSeconds }) => time(roundSeconds)),
+  column('H', 0, ({ localSteps }) => String(localSteps)),
 ]
-
-const upperColumn = column('upper swarm', 1, ({ clusters, upperSeconds }) =>
-  clusters === 1 ? '' : time(upperSeconds),
-)

@@ -4,26 +4,14 @@ import type { PeerId } from '../../base/ids.js'
 import { type Gateway, gatewaysOf } from '../../protocol/core/leading/membership/gateways.js'
 import { describeFaultTolerance, isMajority } from '../../protocol/core/ledger/configuration.js'
 import type { ClusterRow, Tuned } from '../../protocol/core/reports.js'
-import {
-  type ClusterStatus,
-  type ClusterTotals,
-  type NamedPeer,
-  type PeerStatus,
-  type StatusPath,
-  type SwarmStatus,
-  type UpperStatus,
-  unknownSwarmStatus,
-} from '../../protocol/ports/status.js'
+import type { NamedPeer, PeerStatus, StatusPath } from '../../protocol/ports/status.js'
 
 /** What is known about one peer. */
 export interface KnownPeer {
   readonly name: string
   readonly id: PeerId
   readonly cluster: string
-  /** Its role in the run or, if the run is hierarchical, in the swarm of its cluster. */
   readonly role: Role
-  /** Its role in the upper swarm; null in a flat run, and for peers outside that swarm. */
-  readonly above: Exclude<Role, 'worker'> | null
   /** Whether it is online: judged by its process if that is on this machine, otherwise as reported by another peer. */
   readonly up: boolean
   /** Set if its user has paused it. */
@@ -44,8 +32,11 @@ export interface Loss {
   readonly what: string
 }
 
-/** The status of one swarm. */
-export interface SwarmOverview {
+/** The status of a run. */
+export interface Overview {
+  /** The run folder or address that was asked. */
+  readonly from: string
+  readonly run: string
   readonly epoch: number
   readonly term: number
   readonly leader: string | null
@@ -62,37 +53,17 @@ export interface SwarmOverview {
   readonly committed: number
   /** Why the run is finished; null if it is not. */
   readonly finished: string | null
-}
-
-/** A cluster of a hierarchical run: its own swarm, and its exchange with the upper swarm. */
-export interface ClusterOverview extends SwarmOverview {
-  readonly cluster: string
-  /** False if no peer of it was asked, so that nothing is known about its own swarm. */
-  readonly asked: boolean
-  /** The cluster's totals in the upper swarm; null if no peer that was asked holds that swarm's outer state. */
-  readonly account: ClusterTotals | null
-  /** Its exchange with the upper swarm; null before its first round there, or if no replica of it was asked. */
-  readonly parent: ClusterStatus | null
-}
-
-/** The status of a run. In a hierarchical one, the fields of `SwarmReport` describe the upper swarm. */
-export interface Overview extends SwarmOverview {
-  /** The run folder or address that was asked. */
-  readonly from: string
-  readonly run: string
   /** The absent voters, if no leader can be elected without them. */
   readonly waitsFor?: readonly string[]
   /** What the run's recipe chose, and why; null without one. */
   readonly recipe: Tuned | null
-  /** Empty in a flat run. */
-  readonly clusters: readonly ClusterOverview[]
   /** Peers that were revoked, by name if known, otherwise by id. */
   readonly revoked: readonly { readonly who: string; readonly reason: string }[]
   /** Peers whose latest contributions were refused. */
   readonly doubted: readonly { readonly who: string; readonly reason: string; readonly refusals: number }[]
   /** The peer through which other clusters reach each one. */
   readonly gateways: readonly Gateway[]
-  /** Empty with a single cluster or a hierarchy. */
+  /** Empty with a single cluster. */
   readonly byCluster: readonly ClusterRow[]
   /** What was refused and how often, summed over all peers that were asked. */
   readonly refusals: Readonly<Record<string, number>>
@@ -105,48 +76,21 @@ export interface ReportedStatus {
   readonly running: boolean
 }
 
-/** @param told at least one status; for facts about a whole swarm, the best-informed peer is believed */
+/** @param told at least one status; for facts about the whole run, the best-informed peer is believed */
 export function overviewOf(from: string, told: readonly ReportedStatus[], now: Date): Overview {
-  const groups = bySwarm(told)
-  const { status: best, running } = bestInformed(told, ofRun)
-  const peers = groups.flatMap((group) => knownPeers(group, best.above, now))
+  const informed = bestInformed(told)
+  const { status: best, running } = informed
+  const { run, epoch, term, leader, leads, voters, next, tolerance, version, committed, members } = best
+  const peers = knownPeers(told, informed, now)
   const here = peers.flatMap(({ up, id }) => (up ? [id] : []))
-  const members = groups.flatMap((group) => bestInformed(group, own).status.members)
+  const sets = voters === null ? null : { voters, next }
   const named = <One extends { readonly who: string }>(one: One) => ({
     ...one,
     who: members.find(({ id }) => id === one.who)?.name ?? one.who,
   })
   return {
     from,
-    run: best.run,
-    ...swarmOverview(best.above ?? best, here),
-    ...(running && best.waitsFor && { waitsFor: best.waitsFor }),
-    recipe: best.tuned ?? null,
-    clusters: best.above === null ? [] : clusterOverviews(groups, best.above, here),
-    revoked: best.revoked.map(named),
-    doubted: groups.flatMap((group) => bestInformed(group, own).status.doubted ?? []).map(named),
-    byCluster: best.byCluster ?? [],
-    gateways: gatewaysOf({ ...best, members }),
-    refusals: addCounts(told.map(({ status }) => status.refusals)),
-    peers,
-  }
-}
-
-const own = ({ status }: ReportedStatus): SwarmStatus => status
-const ofRun = ({ status }: ReportedStatus): SwarmStatus => status.above ?? status
-
-/** Groups the peers by swarm: in a hierarchical run, by cluster. */
-function bySwarm(told: readonly ReportedStatus[]): readonly (readonly ReportedStatus[])[] {
-  if (told.every(({ status }) => status.above === null)) return [told]
-  const clusters = new Set(told.map(({ status }) => status.cluster))
-  return [...clusters].map((cluster) => told.filter(({ status }) => status.cluster === cluster))
-}
-
-/** @param subject name of the swarm in sentences */
-function swarmOverview(standing: SwarmStatus, here: readonly PeerId[], subject = 'the run'): SwarmOverview {
-  const { epoch, term, leader, leads, voters, next, tolerance, version, committed } = standing
-  const sets = voters === null ? null : { voters, next }
-  return {
+    run,
     epoch,
     term,
     leader: leader?.name ?? null,
@@ -155,47 +99,28 @@ function swarmOverview(standing: SwarmStatus, here: readonly PeerId[], subject =
     next: next?.map(({ name }) => name) ?? null,
     tolerance: next === null ? tolerance : jointTolerance(voters, next),
     canGoOn: sets === null ? null : hasMajority(sets, here),
-    ifLost: sets === null ? [] : losses(sets, here, subject),
+    ifLost: sets === null ? [] : losses(sets, here),
     version,
     committed,
-    finished: standing.finished ?? null,
+    finished: best.finished ?? null,
+    ...(running && best.waitsFor && { waitsFor: best.waitsFor }),
+    recipe: best.tuned ?? null,
+    revoked: best.revoked.map(named),
+    doubted: (best.doubted ?? []).map(named),
+    byCluster: best.byCluster ?? [],
+    gateways: gatewaysOf(best),
+    refusals: addCounts(told.map(({ status }) => status.refusals)),
+    peers,
   }
-}
-
-/** The clusters whose members were asked, and the others that the upper swarm knows. */
-function clusterOverviews(
-  groups: readonly (readonly ReportedStatus[])[],
-  { clusters: accounts }: UpperStatus,
-  here: readonly PeerId[],
-): readonly ClusterOverview[] {
-  const asked = groups.map((group): ClusterOverview => {
-    const { status } = bestInformed(group, own)
-    const { cluster, parent } = status
-    const account = accounts.find((one) => one.cluster === cluster) ?? null
-    return { cluster, asked: true, ...swarmOverview(status, here, 'the cluster'), account, parent }
-  })
-  const others = accounts.filter(({ cluster }) => !asked.some((one) => one.cluster === cluster))
-  return [
-    ...asked,
-    ...others.map((account): ClusterOverview => {
-      const { cluster } = account
-      return { cluster, asked: false, ...swarmOverview(unknownSwarmStatus, here), account, parent: null }
-    }),
-  ]
 }
 
 /**
  * The best-informed peer: a running one rather than a stopped one, then the one with the later term, the leader itself,
  * and the one with the longer ledger.
- *
- * @param of selects the swarm in question
  */
-function bestInformed(
-  told: readonly ReportedStatus[],
-  of: (told: ReportedStatus) => SwarmStatus,
-): ReportedStatus {
+function bestInformed(told: readonly ReportedStatus[]): ReportedStatus {
   const rank = (one: ReportedStatus) => {
-    const { epoch, voters, term, leader, committed } = of(one)
+    const { epoch, voters, term, leader, committed } = one.status
     const leads = Number(leader?.id === one.status.id)
     return [Number(one.running), epoch, Number(voters !== null), term, leads, committed]
   }
@@ -207,9 +132,12 @@ function compare(a: readonly number[], b: readonly number[]): number {
   return at < 0 ? 0 : a[at] - b[at]
 }
 
-/** The peers that were asked, and the others that the best-informed one knows. @param told statuses from one swarm */
-function knownPeers(told: readonly ReportedStatus[], bestUpper: UpperStatus | null, now: Date): KnownPeer[] {
-  const { status: best, running: isCurrent } = bestInformed(told, own)
+/** The peers that were asked, and the others that the best-informed one knows. */
+function knownPeers(
+  told: readonly ReportedStatus[],
+  { status: best, running: isCurrent }: ReportedStatus,
+  now: Date,
+): KnownPeer[] {
   const pathTo = (peer: PeerId) => best.paths.find(({ id }) => id === peer) ?? null
   const asked = told.map(({ status, running }): KnownPeer => {
     const { name, id, cluster } = status
@@ -219,7 +147,6 @@ function knownPeers(told: readonly ReportedStatus[], bestUpper: UpperStatus | nu
       id,
       cluster,
       role: roleOf(id, best, status.voters !== null),
-      above: upperRole(id, bestUpper, status.above),
       up: running,
       ...(running && status.phase === 'paused' && { paused: true }),
       own: status,
@@ -235,7 +162,6 @@ function knownPeers(told: readonly ReportedStatus[], bestUpper: UpperStatus | nu
     ...asked,
     ...others.map(({ name, id, cluster, replica, present, paused }): KnownPeer => {
       const role = roleOf(id, best, replica)
-      const above = upperRole(id, bestUpper, null)
       // Without a leader, nobody writes into the ledger that a member is gone, or back.
       const isLeaderless = isCurrent && (best.leader === null || best.waitsFor !== undefined)
       const up = isLeaderless ? pathTo(id) !== null : present && (isCurrent || best.finished === undefined)
@@ -244,7 +170,6 @@ function knownPeers(told: readonly ReportedStatus[], bestUpper: UpperStatus | nu
         id,
         cluster,
         role,
-        above,
         up,
         ...(up && paused && { paused }),
         own: null,
@@ -255,16 +180,10 @@ function knownPeers(told: readonly ReportedStatus[], bestUpper: UpperStatus | nu
   ]
 }
 
-function roleOf(id: PeerId, { leader, voters, next }: SwarmStatus, replica: boolean): Role {
+function roleOf(id: PeerId, { leader, voters, next }: PeerStatus, replica: boolean): Role {
   if (leader?.id === id) return 'leader'
   if ([...(voters ?? []), ...(next ?? [])].some((voter) => voter.id === id)) return 'voter'
   return replica ? 'replica' : 'worker'
-}
-
-/** @param own the peer's own status in the upper swarm */
-function upperRole(id: PeerId, best: UpperStatus | null, own: UpperStatus | null): KnownPeer['above'] {
-  const role = best === null ? 'worker' : roleOf(id, best, own !== null && own.voters !== null)
-  return role === 'worker' ? null : role
 }
 
 interface Sets {
@@ -279,7 +198,7 @@ function hasMajority({ voters, next }: Sets, here: readonly PeerId[]): boolean {
 }
 
 /** What losing each online voter would mean. */
-function losses({ voters, next }: Sets, here: readonly PeerId[], subject: string): Loss[] {
+function losses({ voters, next }: Sets, here: readonly PeerId[]): Loss[] {
   const all = [...voters, ...(next ?? []).filter(({ id }) => !voters.some((voter) => voter.id === id))]
   return all.flatMap(({ id, name }) => {
     if (!here.includes(id)) return []
@@ -289,8 +208,8 @@ function losses({ voters, next }: Sets, here: readonly PeerId[], subject: string
     const are = `${inWords(left)} ${left.length === 1 ? 'is' : 'are'}`
     const remaining = left.length === 0 ? 'no voter is left' : `only ${are} left of ${all.length} voters`
     const what = goesOn
-      ? `${subject} continues, as ${are} a majority; ${moreLosses({ voters, next }, rest)}`
-      : `${subject} has no leader until a majority is back, as ${remaining}`
+      ? `the run continues, as ${are} a majority; ${moreLosses({ voters, next }, rest)}`
+      : `the run has no leader until a majority is back, as ${remaining}`
     return [{ name, goesOn, what }]
   })
 }

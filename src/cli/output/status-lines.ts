@@ -5,20 +5,20 @@ import { bytes, clean, cut, duration } from '../../views/format/format.js'
 import { recipeText, sharingTexts } from '../../views/format/recipe-text.js'
 import { clusterTableLines } from '../../views/terminal/clusters-table.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
-import type { ClusterOverview, KnownPeer, Overview, SwarmOverview } from './overview.js'
+import type { KnownPeer, Overview } from './overview.js'
 
 /** Peers write their status once a second; if a running peer's is older than this, it hangs. */
 const FRESH_SECONDS = 5
 
 /** @param width maximum width of the table; other lines may be longer */
 export function statusLines(overview: Overview, width: number): string[] {
-  const { from, run, epoch: generation, version, committed, refusals, revoked, clusters, peers } = overview
+  const { from, run, epoch: generation, version, committed, refusals, revoked, peers } = overview
   const here = peers.some(({ up }) => up)
   const isApart = peers.some(({ up, own }) => up && own?.apart !== undefined)
   const refused = Object.entries(refusals).map(([what, count]) => `${clean(what)} ${count}`)
   const table = clusterTableLines(overview.byCluster, width)
   // A worker knows the voters only from that table.
-  const voters = overview.voters === null && table.length > 0 ? [] : voterFacts(overview, 'the run', isApart)
+  const voters = overview.voters === null && table.length > 0 ? [] : voterFacts(overview, isApart)
   const facts = [
     ...(overview.finished === null
       ? [['leader', leaderText(overview, here)], ...waitingFacts(overview), ...voters]
@@ -39,15 +39,10 @@ export function statusLines(overview: Overview, width: number): string[] {
   ]
   return [
     `run ${run.slice(0, 8)}, as reported by ${clean(from)}`,
-    ...(clusters.length === 0 ? [] : ['upper swarm']),
     ...facts.map(factLine),
-    ...clusters.flatMap((cluster) => [
-      `cluster ${clean(cluster.cluster)}`,
-      ...clusterLines(cluster, peers, overview.finished !== null),
-    ]),
     '',
     ...(table.length === 0 ? [] : [...table, '']),
-    ...tableLines(peers, clusters.length === 0 ? columns : columnsWithUpper, width),
+    ...tableLines(peers, columns, width),
     ...remarks(peers),
   ]
 }
@@ -71,51 +66,7 @@ function apartFacts({ name, up, own }: KnownPeer): string[][] {
 
 const factLine = ([label, value]: string[]): string => `  ${label.padEnd(12)}${value}`
 
-/** The state of a cluster's own swarm, and its exchange with the upper swarm. */
-function clusterLines(overview: ClusterOverview, peers: readonly KnownPeer[], isOver: boolean): string[] {
-  const { cluster, asked, epoch: generation, version, committed, account, parent } = overview
-  if (isOver) return account === null ? [] : [factLine(['reports', appliedText(account)])]
-  const here = peers.some((peer) => peer.up && peer.cluster === cluster)
-  const ownSwarm = [
-    ['leader', leaderText(overview, here)],
-    ...voterFacts(overview, 'the cluster'),
-    ['version', `${version}; ${committed} ledger entries committed`],
-    ...(generation === 0
-      ? []
-      : [['recovered', `${generation === 1 ? 'once' : `${generation} times`} by force`]]),
-  ]
-  return [
-    ...(asked ? ownSwarm : [['leader', 'unknown, as no peer of this cluster was asked']]),
-    ...(account === null ? [] : [['reports', accountText(account)]]),
-    ...(parent === null ? [] : [['merged', standingText(parent)]]),
-  ].map(factLine)
-}
-
-function appliedText({ reports, contributions, reported }: Account): string {
-  const latest = reported === null ? '' : `, the latest as version ${reported}`
-  return `${reports} applied by the upper swarm, with ${contributions} contributions${latest}`
-}
-
-function accountText(account: Account): string {
-  const { speaker, present, given } = account
-  const spoken = speaker === null ? 'no speaker yet' : `the speaker is ${clean(speaker.name)}`
-  const round = given === null ? 'between rounds' : `in a round from version ${given}`
-  return `${appliedText(account)}; ${present ? `${spoken}, ${round}` : 'the upper swarm has removed this cluster'}`
-}
-
-type Account = NonNullable<ClusterOverview['account']>
-
-function standingText({
-  merged,
-  collected,
-  wanted,
-  reporting,
-}: NonNullable<ClusterOverview['parent']>): string {
-  const next = `${collected} of ${wanted} contributions collected for the next report`
-  return `version ${merged} of the upper swarm; ${next}${reporting ? ', and one report is in flight' : ''}`
-}
-
-function leaderText({ leader, term, leads }: SwarmOverview, here: boolean): string {
+function leaderText({ leader, term, leads }: Overview, here: boolean): string {
   if (!here)
     return leader === null
       ? 'none, as no peer is running'
@@ -124,18 +75,14 @@ function leaderText({ leader, term, leads }: SwarmOverview, here: boolean): stri
   return `${clean(leader)} leads term ${term}${leads === null ? '' : ` (${clean(leads)})`}`
 }
 
-function voterFacts(
-  { voters, next, tolerance, canGoOn, ifLost }: SwarmOverview,
-  subject: string,
-  isApart = false,
-): string[][] {
+function voterFacts({ voters, next, tolerance, canGoOn, ifLost }: Overview, isApart: boolean): string[][] {
   if (voters === null) return [['voters', 'unknown, as this peer keeps no ledger; ask a replica']]
   const names = (set: readonly string[]) => set.map(clean).join(', ')
   return [
     ['voters', `${names(voters)}: ${tolerance ?? ''}`],
     ...(next === null ? [] : [['next voters', `${names(next)}, once both sets have agreed`]]),
     ...(canGoOn === false
-      ? [['', `without a majority of the voters ${subject} ${isApart ? 'has no leader' : 'cannot continue'}`]]
+      ? [['', `without a majority of the voters the run ${isApart ? 'has no leader' : 'cannot continue'}`]]
       : []),
     ...(canGoOn === true ? ifLost.map(({ name, what }) => ['', `if ${clean(name)} fails: ${what}`]) : []),
   ]
@@ -173,13 +120,6 @@ const columns: readonly Column<KnownPeer>[] = [
   { title: 'peak rate', align: 'right', spare: 7, text: ({ path }) => perSecond(path?.bytesPerSecond) },
   { title: 'reported', align: 'right', spare: 0, text: told },
 ]
-
-const columnsWithUpper = columns.toSpliced(3, 0, {
-  title: 'upper',
-  align: 'left',
-  spare: 0,
-  text: ({ above }) => above ?? '',
-})
 
 function activity({ up, own, paused }: KnownPeer): string {
   if (paused) return 'paused'

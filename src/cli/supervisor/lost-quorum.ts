@@ -5,14 +5,14 @@ import { commandLine } from '../command-line.js'
 
 /** @param toResume the command that resumes the run on this machine */
 export function lostQuorumText(
-  { peer, swarm, missing, apart, isWorker }: RecordOf<'stranded'>,
+  { peer, missing, apart, isWorker }: RecordOf<'stranded'>,
   folder: string,
   toResume: string,
 ): string {
   const names = missing.map(clean).join(', ')
   const recover = commandLine(['recover', folder, '--name', peer, '--force'])
   return [
-    `Cannot reach ${names}. Without them, nobody can lead ${swarm === undefined ? 'the run' : `cluster ${clean(swarm)}`}. ${apart === true ? 'Until they are back, the peers train without a leader; their work is merged only if the run has not ended' : 'It continues automatically once they are back'}.`,
+    `Cannot reach ${names}. Without them, nobody can lead the run. ${apart === true ? 'Until they are back, the peers train without a leader; their work is merged only if the run has not ended' : 'It continues automatically once they are back'}.`,
     ...(isWorker
       ? ['If they are gone for good, a replica can continue the run without them; its output says how.']
       : [

@@ -35,7 +35,7 @@ export async function endOfRun(folder: string): Promise<string | null> {
   for await (const line of createInterface({ input: createReadStream(events) })) {
     if (!/"type":"run-(started|finished)"/.test(line)) continue
     const record = parsed(line)
-    end = record?.type === 'run-finished' && record.swarm === undefined ? record.reason : null
+    end = record?.type === 'run-finished' ? record.reason : null
   }
   return end
 }

@@ -233,23 +233,20 @@ export class Supervisor {
         this.#begun = true
         return
       case 'leader':
-        if (record.swarm !== undefined) return
         if (record.term >= (this.#leader?.term ?? 0))
           this.#leader = { name: record.leader, term: record.term }
         return
       case 'voters':
-        // Voters of a single cluster don't matter here: if it loses them, the other clusters continue.
-        if (record.swarm === undefined) this.#voters = record.voters
+        this.#voters = record.voters
         return
       case 'joined':
         // The voters of a crowd have far more to do than its workers, and would get no more of the machine.
         if (!record.replica && this.#options.peers.length > maxFullMesh)
           this.#running.get(record.name)?.giveWay()
-        if (!this.#options.peers.includes(record.name))
-          this.#elsewhere.set(`${record.swarm} ${record.id}`, record.replica)
+        if (!this.#options.peers.includes(record.name)) this.#elsewhere.set(record.id, record.replica)
         return
       case 'left':
-        this.#elsewhere.delete(`${record.swarm} ${record.id}`)
+        this.#elsewhere.delete(record.id)
         return
       case 'listening':
         this.#contacts.set(name, contactOf(record))

@@ -62,7 +62,4 @@ export const planSwarms = {
     clusters: [{ name: 'north' }],
   },
   'two clusters, slow link': { run, devices, clusters, links },
-  // A version of the upper swarm combines several contributions of each cluster. With fewer versions, too
-  // much would depend on whether the last contribution arrives in time.
-  hierarchical: { run: { ...run, hierarchy: {}, stop: { versions: 12 } }, devices, clusters, links },
 } as const

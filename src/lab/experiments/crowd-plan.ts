@@ -1,4 +1,4 @@
-// Calculates what a crowd asks of its leaders, for runs that are too large to simulate.
+// Calculates what a crowd asks of its leader, for runs that are too large to simulate.
 //
 // All m members of a leader end their rounds together. Their contributions of b bytes queue on its line, and each takes
 // an outer step. Then the new model goes down, from worker to worker. So everybody waits for
@@ -6,17 +6,16 @@
 //   pause = max(m b / W, m t_outer) + hops * b_down / W
 //
 // If clusters aggregate, m counts their teams, and each head first collects from its team and later passes the model on.
-// In a hierarchy, the leader of the upper swarm does the same for its C members.
 
 import type { CodecName } from '../../base/codec-names.js'
-import { maxMembers } from '../../protocol/core/ledger/crowd.js'
 import { fastestSpeed } from '../../protocol/outer/dylu.js'
+import { allows } from '../../protocol/swarmfile/combinations.js'
 import { secondsPerStep } from '../../protocol/swarmfile/devices.js'
 import { downlinkOf } from '../../protocol/swarmfile/downlink.js'
 import type { LinkConfig, SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { codecNamed, codecsOf } from '../../protocol/vectors/codec.js'
 import { architectureOf, type DataShape } from '../../training/model/kinds.js'
-import { allowsTeams, clusterSizes, type Layout, teamsIn } from './layouts.js'
+import { clusterSizes, type Layout, teamsIn } from './layouts.js'
 import { busy, codecs, type Memory, memoryOf } from './requirements.js'
 
 /** Decoding, outer step and digests, per parameter: 372 ms were measured for 31M on 2 cores. */
@@ -29,10 +28,6 @@ export interface CrowdChoice {
   /** 1 for a flat run. */
   readonly clusters: number
   readonly codec: CodecName
-  /** Members of the largest swarm. */
-  readonly members: number
-  /** Whether a leader admits that many. */
-  readonly isAllowed: boolean
   /** What its leader, and each of its replicas, receives in a round. */
   readonly bytesIn: number
   readonly lineSeconds: number
@@ -40,8 +35,6 @@ export interface CrowdChoice {
   /** The shortest round that keeps the devices busy, and the steps of a fast one in it. */
   readonly roundSeconds: number
   readonly localSteps: number
-  /** How long the upper swarm takes to exchange the reports of all clusters, while they train on; 0 without one. */
-  readonly upperSeconds: number
 }
 
 export interface CrowdPlan {
@@ -72,22 +65,14 @@ export function planCrowd(file: SwarmFile, data: DataShape): CrowdPlan {
     links.filter((link) => (link.within !== undefined) === is),
   )
   const slow = between.length > 0 ? between : links
-  const needsHierarchy = run.hierarchy !== undefined || peers.length > maxMembers || !allowsTeams(file)
   const choiceOf = (layout: Layout, count: number, codec: CodecName): CrowdChoice => {
-    const size = Math.ceil(peers.length / count)
     const sizes =
       count === clusters.length
         ? clusterSizes(file)
         : Array.from({ length: count }, (_, at) => Math.floor((peers.length + at) / count))
-    const coded = downlinkOf({ ...run, hierarchy: undefined }) === 'fp32' ? 'fp32' : codec
+    const down = downlinkOf(run) === 'fp32' ? 'fp32' : codec
     const teammates = Math.max(...sizes.map((size) => Math.ceil(size / teamsIn([size])))) - 1
-    const { members, senders, down, lines } = (
-      {
-        flat: { members: size, senders: size, down: coded, lines: links },
-        aggregated: { members: peers.length, senders: teamsIn(sizes), down: coded, lines: slow },
-        hierarchical: { members: size, senders: size, down: 'fp32', lines: within },
-      } as const
-    )[layout]
+    const [senders, lines] = layout === 'flat' ? [peers.length, links] : [teamsIn(sizes), slow]
     const { seconds, ...parts } = exchange(senders, codec, down, lines)
     const teamSeconds =
       layout === 'aggregated' ? (teammates * (bytesIn(codec) + bytesIn('fp32'))) / rateOf(within) : 0
@@ -96,13 +81,10 @@ export function planCrowd(file: SwarmFile, data: DataShape): CrowdPlan {
       layout,
       clusters: count,
       codec,
-      members,
-      isAllowed: members <= maxMembers,
       bytesIn: senders * bytesIn(codec),
       ...parts,
       roundSeconds,
       localSteps: Math.ceil(busy * roundSeconds * stepsPerSecond),
-      upperSeconds: layout === 'hierarchical' ? exchange(count, codec, 'fp32', slow).seconds : 0,
     }
   }
   const counts = new Set([1, clusters.length, Math.round(Math.sqrt(peers.length))].sort((a, b) => a - b))
@@ -114,11 +96,6 @@ export function planCrowd(file: SwarmFile, data: DataShape): CrowdPlan {
     peers: peers.length,
     parameters,
     memory: memoryOf(run, data),
-    choices: [
-      ...choicesOf('flat'),
-      // Scripts that predate `layout` take the first rows with clusters for a hierarchy. Their files never set `aggregate`.
-      ...(needsHierarchy || !run.outer.aggregate ? choicesOf('hierarchical') : []),
-      ...(needsHierarchy ? [] : choicesOf('aggregated')),
-    ],
+    choices: [...choicesOf('flat'), ...(allows(run, 'aggregate') ? choicesOf('aggregated') : [])],
   }
 }

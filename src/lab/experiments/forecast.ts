@@ -21,7 +21,7 @@ import { faultsOf } from '../faults/schedule.js'
 import { VirtualClock } from '../simulator/clock.js'
 import type { SimulatedTask, SwarmFigures, TrainedRound } from '../simulator/task.js'
 import { clusterSizes, layoutIn, teamsIn } from './layouts.js'
-import { firstOf, isOfRun, type Measures, measuresOf, workOf } from './measures.js'
+import { firstOf, type Measures, measuresOf } from './measures.js'
 import { maximum } from './statistics.js'
 import { noise } from './virtual/noise.js'
 import { VirtualFaults } from './virtual/virtual-faults.js'
@@ -120,12 +120,10 @@ export async function forecast(
 
 /** Stops after some rounds of each peer, or sooner if the run's own limits are reached. */
 function shortened(file: SwarmFile): StopConfig & { readonly versions: number } {
-  const { stop, hierarchy } = file.run
+  const { stop } = file.run
   const isSteady = file.devices.changes.length === 0 && faultsOf(file).length === 0
   const senders = layoutIn(file) === 'aggregated' ? teamsIn(clusterSizes(file)) : file.peers.length
-  const contributions = (isSteady ? simulatedRounds : simulatedRoundsWithChanges) * senders
-  // A version of the upper swarm includes this many contributions from each cluster.
-  const versions = Math.ceil(contributions / (hierarchy?.contributions ?? 1))
+  const versions = (isSteady ? simulatedRounds : simulatedRoundsWithChanges) * senders
   const { loss: _, ...rules } = stop
   return { ...rules, versions: Math.min(stop.versions ?? Number.POSITIVE_INFINITY, versions) }
 }
@@ -155,7 +153,7 @@ function forecastOf(
   const factor = durationFactor(measures, file.run.stop, stepsOfEpochs(run.stop, together))
   const rounds =
     (run.inner.split
-      ? workOf(appliedRounds(records), ({ assignment }) => assignment).length
+      ? firstOf(appliedRounds(records), ({ assignment }) => assignment).length
       : updates / meanSteps) / accounts.length
   const endingSeconds = endingSecondsOf(records)
   return {
@@ -178,7 +176,7 @@ function forecastOf(
 /** From the last version to the summary of the run. */
 export function endingSecondsOf(records: readonly EventRecord[]): number {
   const last = recordsOf(records, 'applied').at(-1)
-  const end = recordsOf(records, 'run-finished').findLast(isOfRun)
+  const end = recordsOf(records, 'run-finished').at(-1)
   return last === undefined || end === undefined ? 0 : Math.max(0, timeOf(end) - timeOf(last)) / 1000
 }
 
@@ -228,18 +226,15 @@ class StandInTask implements SimulatedTask {
 
 /**
  * Time in transit, of parameters to a worker and of its contribution back, relative to the training time in
- * between. Returns the value of the slowest worker. In hierarchical runs the workers are the clusters.
+ * between. Returns the value of the slowest worker.
  *
  * @returns null if nothing from some worker was applied
  */
 function exchangeOf(records: readonly EventRecord[], file: SwarmFile): number | null {
-  const assigned = firstOf(recordsOf(records, 'assigned').filter(isOfRun), ({ assignment }) => assignment)
+  const assigned = firstOf(recordsOf(records, 'assigned'), ({ assignment }) => assignment)
   const givenAt = new Map(assigned.map((record) => [record.assignment, timeOf(record)]))
-  const applied = firstOf(recordsOf(records, 'applied').filter(isOfRun), ({ version }) => version).flatMap(
-    roundsIn,
-  )
-  const { workers, roundsAhead } = workersOf(file)
-  const exchanges = workers.map((name) => {
+  const applied = firstOf(recordsOf(records, 'applied'), ({ version }) => version).flatMap(roundsIn)
+  const exchanges = file.peers.map(({ name }) => {
     const rounds = applied.filter(({ worker }) => worker === name)
     if (rounds.length === 0) return isInFirstRound(records, name) ? 0 : Number.POSITIVE_INFINITY
     const times = rounds.map((record) => {
@@ -248,7 +243,7 @@ function exchangeOf(records: readonly EventRecord[], file: SwarmFile): number | 
     })
     // With rounds ahead, a worker keeps training in the meantime. The median ignores the few
     // rounds that met a fault.
-    return Math.max(0, median(times) - 1 - roundsAhead)
+    return Math.max(0, median(times) - 1 - file.run.roundsAhead)
   })
   const longest = maximum(exchanges)
   return Number.isFinite(longest) ? longest : null
@@ -259,8 +254,3 @@ function isInFirstRound(records: readonly EventRecord[], name: string): boolean 
   const [account] = recordsOf(records, 'peer-finished').filter(({ peer }) => peer === name)
   return account?.utilisation > 0 && !recordsOf(records, 'contributed').some(({ peer }) => peer === name)
 }
-
-const workersOf = ({ run, peers }: SwarmFile) =>
-  run.hierarchy === undefined
-    ? { workers: peers.map(({ name }) => name), roundsAhead: run.roundsAhead }
-    : { workers: [...new Set(peers.map(({ cluster }) => cluster))], roundsAhead: 0 }

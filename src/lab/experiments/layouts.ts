@@ -6,7 +6,7 @@ import { allows } from '../../protocol/swarmfile/combinations.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 
 /** `aggregated`: each cluster sends one average, by `run.outer.aggregate`. */
-export type Layout = 'flat' | 'aggregated' | 'hierarchical'
+export type Layout = 'flat' | 'aggregated'
 
 /** The number of machines in each cluster that has any. */
 export const clusterSizes = ({ clusters, peers }: SwarmFile): readonly number[] =>
@@ -17,23 +17,18 @@ export const clusterSizes = ({ clusters, peers }: SwarmFile): readonly number[] 
 export const teamsIn = (sizes: readonly number[]): number =>
   sum(sizes.map((size) => Math.ceil(size / maxTeam)))
 
-export const allowsTeams = ({ run }: SwarmFile): boolean =>
-  allows({ ...run, hierarchy: undefined }, 'aggregate')
-
 /** There is nothing to save in a single cluster, or in clusters of one machine. */
 function canAggregate(file: SwarmFile): boolean {
   const { length } = clusterSizes(file)
-  return length > 1 && length < file.peers.length && allowsTeams(file)
+  return length > 1 && length < file.peers.length && allows(file.run, 'aggregate')
 }
 
 export function layoutIn(file: SwarmFile): Layout {
-  if (file.run.hierarchy !== undefined) return 'hierarchical'
   return file.run.outer.aggregate && canAggregate(file) ? 'aggregated' : 'flat'
 }
 
-/** The layouts worth comparing, the simplest first. A hierarchy lacks many features, so it is never suggested anew. */
+/** The layouts worth comparing, the simplest first. */
 export const layoutsOf = (file: SwarmFile): readonly Layout[] => [
   'flat',
   ...(canAggregate(file) ? (['aggregated'] as const) : []),
-  ...(file.run.hierarchy === undefined ? [] : (['hierarchical'] as const)),
 ]

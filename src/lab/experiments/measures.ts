@@ -52,7 +52,7 @@ export interface Measures {
   /** Bytes sent and received by peers other than leaders. */
   readonly bytesUp: number
   readonly bytesDown: number
-  /** Bytes sent by the last leader, or by the last leader of each swarm. */
+  /** Bytes sent by the last leader. */
   readonly leaderBytesUp: number
   /** Bytes sent from one cluster to another. */
   readonly interClusterBytes: number
@@ -80,18 +80,18 @@ type Applied = RecordOf<'applied'>
 
 /** Whether a run has finished and no more records will follow. Only complete runs count. */
 export const isComplete = (records: readonly EventRecord[]): boolean =>
-  recordsOf(records, 'run-finished').some(isOfRun)
+  recordsOf(records, 'run-finished').length > 0
 
 /**
  * @param records of a complete run
  * @param end progress of a run that is not complete
  */
 export function measuresOf(records: readonly EventRecord[], end?: End): Measures {
-  const finished: End | undefined = end ?? recordsOf(records, 'run-finished').findLast(isOfRun)
+  const finished: End | undefined = end ?? recordsOf(records, 'run-finished').at(-1)
   if (finished === undefined) throw new Error('the records do not belong to a complete run')
   const started = recordsOf(records, 'run-started')
-  const assigned = workOf(recordsOf(records, 'assigned'), ({ assignment }) => assignment)
-  const applied = workOf(recordsOf(records, 'applied'), ({ version }) => version)
+  const assigned = firstOf(recordsOf(records, 'assigned'), ({ assignment }) => assignment)
+  const applied = firstOf(recordsOf(records, 'applied'), ({ version }) => version)
   // A time limit can end a run before its first round.
   const beganAt = assigned.length === 0 ? 0 : minimum(assigned.map(timeOf))
   const staleness = applied.map((record) => record.staleness)
@@ -103,7 +103,7 @@ export function measuresOf(records: readonly EventRecord[], end?: End): Measures
   const trainTokens = started.at(0)?.trainTokens
   const { judged = finished.versions } = finished
   // Validators do not report a loss that is not a number.
-  const last = recordsOf(records, 'validated').find((record) => isOfRun(record) && record.version === judged)
+  const last = recordsOf(records, 'validated').find((record) => record.version === judged)
   return {
     version: started[0]?.program ?? null,
     ...sizesOf(started.at(0)),
@@ -146,22 +146,6 @@ function sizesOf(started?: RecordOf<'run-started'>): Pick<Measures, 'parameters'
 
 const configOf = (started?: RecordOf<'run-started'>) => (started?.config ?? {}) as Partial<RunConfig>
 
-/** Whether a record belongs to the run itself and not to the swarm of a cluster. */
-export const isOfRun = ({ swarm }: { readonly swarm?: string }): boolean => swarm === undefined
-
-/**
- * The records of actual training. In hierarchical runs these come from the clusters' own swarms, since a
- * round of the upper swarm involves a whole cluster.
- */
-export function workOf<One extends EventRecord>(
-  records: readonly One[],
-  id: (record: One) => unknown,
-): readonly One[] {
-  const ofClusters = records.filter((record) => !isOfRun(record))
-  const work = ofClusters.length > 0 ? ofClusters : records
-  return firstOf(work, (record) => `${record.swarm ?? ''} ${id(record)}`)
-}
-
 /** Keeps the first record of each entry, because a new leader may report entries again. */
 export function firstOf<One extends EventRecord>(
   records: readonly One[],
@@ -180,17 +164,13 @@ function curveOf(
   { beganAt, perUpdate }: { readonly beganAt: number; readonly perUpdate: number },
 ): readonly Point[] {
   const madeAt = new Map(
-    firstOf(recordsOf(records, 'applied').filter(isOfRun), ({ version }) => version).map((record) => [
+    firstOf(recordsOf(records, 'applied'), ({ version }) => version).map((record) => [
       record.version,
       timeOf(record),
     ]),
   )
-  const validated = new Map(
-    recordsOf(records, 'validated')
-      .filter(isOfRun)
-      .map(({ version, loss }) => [version, loss]),
-  )
-  const contributed = workOf(recordsOf(records, 'contributed'), ({ assignment }) => assignment)
+  const validated = new Map(recordsOf(records, 'validated').map(({ version, loss }) => [version, loss]))
+  const contributed = firstOf(recordsOf(records, 'contributed'), ({ assignment }) => assignment)
   const stepsUntil = totalUntil(work, batchesIn)
   const bytesUntil = totalUntil(contributed, ({ bytes }) => bytes)
   return [...validated]
@@ -226,14 +206,13 @@ function totalUntil<One extends EventRecord>(records: readonly One[], amount: (r
 type Bytes = Pick<Measures, 'bytesUp' | 'bytesDown' | 'leaderBytesUp'>
 
 function bytesOf(records: readonly EventRecord[]): Bytes {
-  const leaders = new Map(recordsOf(records, 'leader').map(({ swarm, leader }) => [swarm ?? '', leader]))
-  const led = new Set(leaders.values())
+  const leader = recordsOf(records, 'leader').at(-1)?.leader
   const accounts = recordsOf(records, 'peer-finished')
-  const workers = accounts.filter(({ peer }) => !led.has(peer))
+  const workers = accounts.filter(({ peer }) => peer !== leader)
   const sentBy = (some: typeof accounts) => sum(some.flatMap(({ bytesSent }) => Object.values(bytesSent)))
   return {
     bytesUp: sentBy(workers),
     bytesDown: sum(workers.flatMap(({ bytesReceived }) => Object.values(bytesReceived))),
-    leaderBytesUp: sentBy(accounts.filter(({ peer }) => led.has(peer))),
+    leaderBytesUp: sentBy(accounts.filter(({ peer }) => peer === leader)),
   }
 }

@@ -182,14 +182,13 @@ async function shortestRounds(
 }
 
 function changed(file: SwarmFile, { layout, codec }: Variant, localSteps: number): SwarmFile {
-  const { hierarchy, ...run } = file.run
-  const nested = layout === 'hierarchical' && hierarchy && { hierarchy: { ...hierarchy, codec } }
+  const { run } = file
   const outer = { ...run.outer, aggregate: layout === 'aggregated' }
   const compression = { ...run.compression, codec }
   // Otherwise a recipe would choose another length.
   const given = recipeChooses(run, 'localSteps') && { given: [...(run.given ?? []), 'localSteps' as const] }
-  // The limits of the run do not matter here, and versions of an upper swarm would count differently.
-  return { ...file, run: { ...run, localSteps, compression, outer, stop: {}, ...given, ...nested } }
+  // The limits of the run do not matter here.
+  return { ...file, run: { ...run, localSteps, compression, outer, stop: {}, ...given } }
 }
 
 function forTokens(rate: Forecast, tokens: number): Forecast {

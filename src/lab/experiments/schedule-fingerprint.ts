@@ -106,28 +106,25 @@ export function engineOf(records: readonly RunRecord[]): EngineInfo {
  */
 function resultsIn(records: readonly RunRecord[]) {
   const rounds = new Map(
-    recordsOf(records, 'assigned').map(({ swarm, assignment, shard, position, version }) => [
-      `${swarm} ${assignment}`,
+    recordsOf(records, 'assigned').map(({ assignment, shard, position, version }) => [
+      assignment,
       `${shard} ${position} ${version}`,
     ]),
   )
   return (record: RunRecord): { readonly of: string; readonly learned: object } => {
-    const of = (...words: readonly unknown[]) => [record.swarm, record.type, ...words].join(' ')
-    const roundOf = (assignment: string) => rounds.get(`${record.swarm} ${assignment}`)
+    const of = (...words: readonly unknown[]) => [record.type, ...words].join(' ')
     switch (record.type) {
       case 'step-loss':
-        return { of: of(roundOf(record.assignment), record.step), learned: { loss: record.loss } }
+        return { of: of(rounds.get(record.assignment), record.step), learned: { loss: record.loss } }
       case 'contributed': {
         const { norm, loss } = record
-        return { of: of(roundOf(record.assignment), record.fragment), learned: { norm, loss } }
+        return { of: of(rounds.get(record.assignment), record.fragment), learned: { norm, loss } }
       }
       case 'applied':
         return {
           of: of(record.version),
           learned: { loss: record.loss, ...(record.parts && { parts: record.parts }) },
         }
-      case 'reported':
-        return { of: of(record.round), learned: { norm: record.norm } }
       case 'digest': {
         const { digest, stateDigest } = record
         return { of: of(record.version, stateDigest === null), learned: { digest, stateDigest } }

@@ -55,7 +55,7 @@ export class FaultRunner {
     const begun = record.type === 'applied' && Math.min(run.replicas, peers.length) < 3
     if (voted || begun) this.start()
     // No faults after the run has finished, while its peers are shutting down.
-    if (record.type === 'run-finished' && record.swarm === undefined) this.stop()
+    if (record.type === 'run-finished') this.stop()
   }
 
   /** Starts the schedule; further calls have no effect. */

@@ -23,45 +23,24 @@ const patienceMs = 30_000
 
 /** @param records all records of a run, in the order in which they were written */
 export function judge(records: readonly RunRecord[]): Verdict {
-  const swarms = bySwarm(records)
-  const inEach = (check: (records: readonly RunRecord[]) => string[]): string[] =>
-    swarms.flatMap(([swarm, theirs]) =>
-      check(theirs).map((broken) => (swarm === null ? broken : `in cluster ${swarm}: ${broken}`)),
-    )
   const checked: Checked[] = [
-    { promise: 'at most one leader per term', broken: inEach(twoLeaders) },
-    { promise: "a peer's version never goes back", broken: inEach(regressedVersions) },
-    { promise: 'equal versions have equal digests', broken: inEach(unequalDigests) },
-    { promise: 'no contribution is applied twice', broken: inEach(appliedTwice) },
-    { promise: 'no contribution is lost', broken: inEach(lostContributions) },
-    ...(swarms.length > 1
-      ? [{ promise: "no cluster's report is lost", broken: lostReports(records, swarms[0][1]) }]
-      : []),
-    { promise: 'the ledgers agree, and no deposed leader changes them', broken: inEach(ledgerConflicts) },
-    { promise: 'the run continues after the last fault', broken: stuckRun(swarms[0][1]) },
+    { promise: 'at most one leader per term', broken: twoLeaders(records) },
+    { promise: "a peer's version never goes back", broken: regressedVersions(records) },
+    { promise: 'equal versions have equal digests', broken: unequalDigests(records) },
+    { promise: 'no contribution is applied twice', broken: appliedTwice(records) },
+    { promise: 'no contribution is lost', broken: lostContributions(records) },
+    { promise: 'the ledgers agree, and no deposed leader changes them', broken: ledgerConflicts(records) },
+    { promise: 'the run continues after the last fault', broken: stuckRun(records) },
   ]
   const faults: Record<string, number> = {}
   for (const { what } of recordsOf(records, 'fault')) faults[what] = (faults[what] ?? 0) + 1
   return {
     checked,
     faults,
-    versions: maximum(swarms[0][1].map((record) => versionIn(record) ?? 0)),
-    leaders: new Set(recordsOf(records, 'leader').map(({ swarm, term }) => `${swarm ?? ''} ${term}`)).size,
+    versions: maximum(records.map((record) => versionIn(record) ?? 0)),
+    leaders: new Set(recordsOf(records, 'leader').map(({ term }) => term)).size,
     contributions: recordsOf(records, 'contributed').length,
   }
-}
-
-/**
- * Groups records by swarm, beginning with the run itself: in a hierarchical run, each cluster has its own terms and
- * ledger.
- */
-function bySwarm(records: readonly RunRecord[]): readonly (readonly [string | null, readonly RunRecord[]])[] {
-  const clusters = new Set(records.flatMap(({ swarm }) => swarm ?? []))
-  const of = (swarm: string | undefined) =>
-    records.filter(
-      (record) => record.swarm === swarm || record.type === 'run-started' || record.type === 'fault',
-    )
-  return [[null, of(undefined)], ...[...clusters].map((cluster) => [cluster, of(cluster)] as const)]
 }
 
 export const hasPassed = ({ checked }: Verdict): boolean => checked.every(({ broken }) => broken.length === 0)
@@ -147,24 +126,6 @@ function lostContributions(records: readonly RunRecord[]): string[] {
     return later.size > ahead
   })
   return lost.map(({ peer, assignment }) => `${assignment} of ${peer} was not applied, refused or expired`)
-}
-
-/**
- * The last report of a cluster may still be in flight.
- *
- * @param upper the records of the upper swarm
- */
-function lostReports(records: readonly RunRecord[], upper: readonly RunRecord[]): string[] {
-  const settled = settledIn(upper)
-  const roundsOf = new Map<string, Set<string>>()
-  for (const { swarm = '', round } of recordsOf(records, 'reported'))
-    roundsOf.set(swarm, (roundsOf.get(swarm) ?? new Set()).add(round))
-  return [...roundsOf].flatMap(([cluster, rounds]) =>
-    [...rounds]
-      .slice(0, -1)
-      .filter((round) => !settled.has(round))
-      .map((round) => `${round} of cluster ${cluster} was not applied, refused or expired`),
-  )
 }
 
 /** The assignments with a verdict. If a leader died before it reported a version, the replicas' digests name its rounds. */

@@ -12,12 +12,7 @@ type Records = readonly EventRecord[]
  * are moved to follow those of the previous leaders. A clock that is ahead cannot be told from a pause of the run.
  */
 export function withoutClockSkew(sessions: readonly Records[]): Records {
-  const swarms = new Set(sessions.flat().map(({ swarm }) => swarm))
-  return [...swarms].flatMap((swarm) =>
-    inLedgerOrder(
-      sessions.flatMap((records) => splitIntoTerms(records.filter((one) => one.swarm === swarm))),
-    ),
-  )
+  return inLedgerOrder(sessions.flatMap(splitIntoTerms))
 }
 
 function splitIntoTerms(session: Records): Records[] {

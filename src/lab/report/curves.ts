@@ -3,7 +3,7 @@
 import { sum } from '../../base/statistics.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { batchesIn, type RecordOf, recordsOf, timeOf, trainingLossOf } from '../../protocol/records.js'
-import { isOfRun, type Measures, type Point } from '../experiments/measures.js'
+import type { Measures, Point } from '../experiments/measures.js'
 import { minimum } from '../experiments/statistics.js'
 
 export const metricNames = ['validation_loss', 'accuracy', 'training_loss'] as const
@@ -22,9 +22,8 @@ export function curvesOf(
   { curve }: Measures,
   isTrainingLoss = false,
 ): Curves {
-  const byVersion = <One extends { readonly version: number; readonly swarm?: string }>(
-    some: readonly One[],
-  ) => new Map(some.filter(isOfRun).map((record) => [record.version, record]))
+  const byVersion = <One extends { readonly version: number }>(some: readonly One[]) =>
+    new Map(some.map((record) => [record.version, record]))
   const validated = byVersion(recordsOf(records, 'validated'))
   const applied = byVersion(recordsOf(records, 'applied'))
   const points = curve.map(({ loss, ...point }, at): CurvePoint => {

@@ -6,7 +6,7 @@ import type { EventRecord } from '../../protocol/core/reports.js'
 import { batchesIn, recordsOf, timeOf, trainingLossOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { isUnvalidated } from '../../views/state/held-out.js'
-import { type End, isOfRun, workOf } from '../experiments/measures.js'
+import { type End, firstOf } from '../experiments/measures.js'
 import { maximum } from '../experiments/statistics.js'
 import { topologyOf } from './topology.js'
 
@@ -22,12 +22,11 @@ export interface CompletedRecords {
 /** Null if the run has no results yet. */
 export function completeRecords(written: readonly EventRecord[]): CompletedRecords | null {
   const records = holdsNothingOut(written) ? [...written, ...trainingLosses(written)] : written
-  const ended = recordsOf(records, 'run-finished').filter(isOfRun)
+  const ended = recordsOf(records, 'run-finished')
   const applied = recordsOf(records, 'applied')
   // A finished run may have been resumed with another stop rule.
   const last = maximum(ended.map(({ versions }) => versions))
-  if (ended.length > 0 && applied.filter(isOfRun).every(({ version }) => version <= last))
-    return { records, alone: [] }
+  if (ended.length > 0 && applied.every(({ version }) => version <= last)) return { records, alone: [] }
   const own = applied.length > 0 ? [] : ownRounds(records)
   if (applied.length + own.length === 0) return null
   const all = [...records, ...own, ...accountsSoFar(records)]
@@ -40,13 +39,11 @@ export const holdsNothingOut = (records: readonly EventRecord[]): boolean =>
 /** They stand in for validations. A merge has none, so it keeps the previous one. */
 function trainingLosses(records: readonly EventRecord[]): readonly EventRecord[] {
   let loss = 0
-  return recordsOf(records, 'applied')
-    .filter(isOfRun)
-    .map((record) => {
-      const { time, peer, version } = record
-      loss = trainingLossOf(record) || loss
-      return { time, peer, type: 'validated', version, loss, perplexity: Math.exp(loss) }
-    })
+  return recordsOf(records, 'applied').map((record) => {
+    const { time, peer, version } = record
+    loss = trainingLossOf(record) || loss
+    return { time, peer, type: 'validated', version, loss, perplexity: Math.exp(loss) }
+  })
 }
 
 /**
@@ -94,13 +91,8 @@ function accountsSoFar(records: readonly EventRecord[]): readonly EventRecord[] 
 
 function endSoFar(records: readonly EventRecord[]): End {
   const versions = (type: 'applied' | 'validated') =>
-    maximum([
-      0,
-      ...recordsOf(records, type)
-        .filter(isOfRun)
-        .map(({ version }) => version),
-    ])
-  const steps = sum(workOf(recordsOf(records, 'applied'), ({ version }) => version).map(batchesIn))
+    maximum([0, ...recordsOf(records, type).map(({ version }) => version)])
+  const steps = sum(firstOf(recordsOf(records, 'applied'), ({ version }) => version).map(batchesIn))
   return {
     ok: true,
     versions: versions('applied'),

@@ -14,25 +14,20 @@ export interface TrainedRound {
   readonly staleness: number | null
 }
 
-/**
- * The rounds that ended, in the order of their assignments. For a hierarchical run, these are the rounds of peers in
- * their clusters, not those of whole clusters in the upper swarm.
- */
+/** The rounds that ended, in the order of their assignments. */
 export function roundsOf(records: readonly RunRecord[]): readonly TrainedRound[] {
   const given = recordsOf(records, 'assigned')
   const began = minimum(given.map(timeOf))
-  const inClusters = given.some(({ swarm }) => swarm !== undefined)
-  const name = ({ swarm, assignment }: { swarm?: string; assignment: string }) => `${swarm} ${assignment}`
-  const applied = new Map(appliedRounds(records).map((record) => [name(record), record]))
+  const applied = new Map(appliedRounds(records).map((record) => [record.assignment, record]))
   // Later records replace earlier ones, so the end is the time of the contribution rather than that of its application.
   const ended = [...applied.values(), ...recordsOf(records, 'contributed'), ...recordsOf(records, 'expired')]
-  const ends = new Map(ended.map((record) => [name(record), timeOf(record)]))
+  const ends = new Map(ended.map((record) => [record.assignment, timeOf(record)]))
   // A new leader may report an assignment again.
   const rounds = new Map<string, TrainedRound>()
   for (const record of given) {
-    const id = name(record)
+    const id = record.assignment
     const end = ends.get(id)
-    if (end === undefined || rounds.has(id) || (inClusters && record.swarm === undefined)) continue
+    if (end === undefined || rounds.has(id)) continue
     const { worker, shard, steps } = record
     const staleness = applied.get(id)?.staleness ?? null
     const [from, to] = [timeOf(record), end].map((at) => (at - began) / 1000)

@@ -7,7 +7,6 @@ import { runPaths } from '../../peer/store/run-paths.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { type RunRecord, recordsOf, timeOf } from '../../protocol/records.js'
 import { belongsInHistory } from '../../protocol/wire/history.js'
-import { isCluster } from '../../views/state/swarm-state.js'
 import { readRecords } from '../faults/event-file.js'
 import { withoutClockSkew } from './clock-skew.js'
 
@@ -36,7 +35,7 @@ export async function recordsOfRun(folder: string): Promise<readonly RunRecord[]
 export function withoutLocalDetail(records: readonly EventRecord[]): readonly EventRecord[] {
   const local = new Set(recordsOf(records, 'run-started').map(({ peer }) => peer))
   const shared = records.filter((record) => record.fromHistory)
-  const hasOthers = recordsOf(shared, 'joined').some(({ name, id }) => !isCluster(id) && !local.has(name))
+  const hasOthers = recordsOf(shared, 'joined').some(({ name }) => !local.has(name))
   return hasOthers
     ? records.filter((record) => record.type === 'run-started' || belongsInHistory(record))
     : records

@@ -7,7 +7,6 @@ import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { group } from '../../protocol/swarmfile/unvalidated.js'
-import { isOfRun } from '../experiments/measures.js'
 import { topologyOf } from './topology.js'
 
 /** Values by topic. A topic is absent if a folder does not say. */
@@ -31,7 +30,7 @@ export function recordedSettings(records: readonly EventRecord[]): Settings {
     [datasetTokens]: trainTokens,
     peers: peers.length,
     clusters: clusters.length,
-    run: { ...run, stop: recordsOf(records, 'stop-rule').findLast(isOfRun)?.stop ?? run.stop },
+    run: { ...run, stop: recordsOf(records, 'stop-rule').at(-1)?.stop ?? run.stop },
     resumed: starts.some(({ resumed }) => resumed),
     skein: program,
   }
@@ -61,7 +60,7 @@ export const differencesOf = (all: readonly Settings[]): readonly Difference[] =
     ),
   )
 
-/** A larger group that only some runs have, such as `run.hierarchy`, gets one line instead of one for each default. */
+/** A larger group that only some runs have, such as `run.adapter`, gets one line instead of one for each default. */
 const maxKeysListed = 4
 
 /** @param counts for each run, whether its value can make a difference */

@@ -11,7 +11,7 @@ import { checked } from '../../protocol/swarmfile/parse.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { rowName } from '../../protocol/swarmfile/sweep.js'
-import { isComplete, isOfRun, type Measures, measuresOf } from '../experiments/measures.js'
+import { isComplete, type Measures, measuresOf } from '../experiments/measures.js'
 import { type Row, rowsOf } from '../experiments/row.js'
 import { statOf } from '../experiments/statistics.js'
 import { type Curves, curvesOf } from './curves.js'
@@ -122,7 +122,7 @@ function subjectOfRun({ records, end, alone }: CompletedRecords, name: string): 
 
 /** At the end, peers on other machines tell their leader what they have sent, but not what they have received. */
 function sentBytes(records: readonly EventRecord[]): Pick<Row, 'bytesUp' | 'bytesDown' | 'leaderBytesUp'> {
-  const end = recordsOf(records, 'run-finished').findLast(isOfRun)
+  const end = recordsOf(records, 'run-finished').at(-1)
   const own = end?.sentBy[end.peer]
   if (end === undefined || own === undefined) return { bytesUp: null, bytesDown: null, leaderBytesUp: null }
   return {

@@ -2,7 +2,7 @@
 
 import { sum } from '../../base/statistics.js'
 import { appliedRounds, type RunRecord, recordsOf } from '../../protocol/records.js'
-import { workOf } from '../experiments/measures.js'
+import { firstOf } from '../experiments/measures.js'
 
 export interface PlacedPeer {
   readonly name: string
@@ -32,20 +32,15 @@ const clusterRing = 1
 export const peerRing = 0.42
 
 export function topologyOf(records: readonly RunRecord[]): Topology {
-  const joined = recordsOf(records, 'joined')
-  // In a hierarchical run, the members of the upper swarm are clusters, not peers.
-  const ofClusters = joined.filter(({ swarm }) => swarm !== undefined)
-  const clusterOf = new Map(
-    (ofClusters.length > 0 ? ofClusters : joined).map(({ name, cluster }) => [name, cluster]),
-  )
+  const clusterOf = new Map(recordsOf(records, 'joined').map(({ name, cluster }) => [name, cluster]))
   const table = recordsOf(records, 'clusters').at(-1)?.clusters ?? []
   for (const { cluster, machines } of table)
     for (const name of machines) clusterOf.set(name, clusterOf.get(name) ?? cluster)
   for (const { peer, cluster } of recordsOf(records, 'run-started'))
     clusterOf.set(peer, cluster ?? clusterOf.get(peer) ?? '')
   const accounts = new Map(recordsOf(records, 'peer-finished').map((record) => [record.peer, record]))
-  const leaders = recordsOf(records, 'leader').filter(({ swarm }) => swarm === undefined)
-  const rounds = workOf(appliedRounds(records), ({ assignment }) => assignment)
+  const leaders = recordsOf(records, 'leader')
+  const rounds = firstOf(appliedRounds(records), ({ assignment }) => assignment)
   // Peers on other machines leave no account here.
   const stepsOf = (peer: string) =>
     accounts.get(peer)?.steps ?? sum(rounds.filter(({ worker }) => worker === peer).map(({ steps }) => steps))

@@ -3,8 +3,8 @@
 import { chunkBytesOf } from '../../base/content.js'
 import type { Hash, PeerId } from '../../base/ids.js'
 import { minPredictedParameters } from '../../peer/checkpoints/initial-version.js'
-import type { SwarmMesh } from '../../peer/runtime/swarm-mesh.js'
-import { type Manifest, type Message, mainChannel, type Topic } from '../../protocol/core/messages.js'
+import type { PeerMesh } from '../../peer/runtime/executor.js'
+import type { Manifest, Message, Topic } from '../../protocol/core/messages.js'
 import { type BulkName, hedgeMs, type StepChannel } from '../../protocol/ports/mesh.js'
 import type { Invariants } from './invariants/invariants.js'
 import type { VirtualNetwork } from './network.js'
@@ -21,7 +21,7 @@ export interface MeshParts {
   readonly sizeOf: (message: Message) => number
 }
 
-export class VirtualMesh implements Omit<SwarmMesh, 'traffic'>, NetworkEnd {
+export class VirtualMesh implements PeerMesh, NetworkEnd {
   readonly self: PeerId
   readonly #topics = new Set<string>()
   /** Payloads that are arriving by gossip. */
@@ -53,13 +53,13 @@ export class VirtualMesh implements Omit<SwarmMesh, 'traffic'>, NetworkEnd {
   /** Does nothing, as simulated peers know each other's addresses. */
   call(): void {}
 
-  send(to: PeerId, message: Message, channel = mainChannel): boolean {
+  send(to: PeerId, message: Message): boolean {
     const { peer } = this
     const { network, peers, invariants, processes, sizeOf } = this.parts
-    if (channel.voice === null) invariants.sent(peer, message)
+    invariants.sent(peer, message)
     const receiver = peers.get(to)
     if (receiver === undefined) return false
-    const deliver = () => receiver.memory?.hear(this.self, message, channel)
+    const deliver = () => receiver.memory?.hear(this.self, message)
     network.stream(peer, receiver, sizeOf(message), processes.ifAlive(receiver, deliver))
     return true
   }
@@ -82,7 +82,7 @@ export class VirtualMesh implements Omit<SwarmMesh, 'traffic'>, NetworkEnd {
     const bytes = sizeOf(message)
     for (const to of network.subscribers(peer, topic))
       for (const delayMs of network.gossipDelaysMs(peer, to, bytes))
-        processes.after(to, delayMs, () => to.memory?.hear(this.self, message, mainChannel))
+        processes.after(to, delayMs, () => to.memory?.hear(this.self, message))
   }
 
   async publishContribution(topic: Topic, manifest: Manifest, payload: Uint8Array): Promise<void> {

@@ -123,7 +123,7 @@ export class VirtualNetwork {
    */
   nearest(peer: SimulatedPeer, donors: readonly PeerId[]): SimulatedPeer[] {
     const distance = (other: SimulatedPeer): number =>
-      isOneProcess(peer, other) ? 0 : peer.device.cluster === other.device.cluster ? 1 : 2
+      peer === other ? 0 : peer.device.cluster === other.device.cluster ? 1 : 2
     const inReach = donors.flatMap((id) => this.reachable(peer, id) ?? [])
     return inReach.sort((a, b) => distance(a) - distance(b))
   }
@@ -219,13 +219,13 @@ export class VirtualNetwork {
   }
 
   #bulkMs(from: SimulatedPeer, to: SimulatedPeer, bytes: number): number {
-    if (isOneProcess(from, to)) return 0
+    if (from === to) return 0
     return this.lines.carryMs(from.device, to.device, bytes, this.clock.now, this.model.bytesPerSecond)
   }
 
   /** Counts bytes at the time when they pass the link, which may be long after they were sent. */
   #count(from: SimulatedPeer, to: SimulatedPeer, purpose: Purpose, bytes: number): void {
-    if (isOneProcess(from, to)) return
+    if (from === to) return
     const [sender, receiver] = [from.device, to.device]
     const { now } = this.clock
     const passage = this.lines.counted(sender, receiver, bytes, now, this.model.bytesPerSecond)
@@ -238,7 +238,6 @@ export class VirtualNetwork {
   /** Two peers behind NAT cannot connect. In a crowd, a plain worker has only a few others as neighbours. */
   #mayConnect({ device: a }: SimulatedPeer, { device: b }: SimulatedPeer): boolean {
     if (a.behindNat === true && b.behindNat === true) return false
-    if ((a.staysInCluster || b.staysInCluster) && a.cluster !== b.cluster) return false
     if (this.peers.size <= maxFullMesh || a.role !== 'worker' || b.role !== 'worker') return true
     const words = [a.name, b.name].sort().join(' ')
     return uniform(0, ...Array.from(words, (letter) => letter.charCodeAt(0))) < neighbours / this.peers.size
@@ -295,11 +294,5 @@ export class VirtualNetwork {
     return jitterMs === 0 ? least : least + jitterMs * this.roll()
   }
 }
-
-/**
- * Whether two peers are the same process, which can belong to two swarms in a hierarchical run. Data within a
- * process needs no network.
- */
-const isOneProcess = (a: SimulatedPeer, b: SimulatedPeer): boolean => a.account === b.account
 
 const key = (from: SimulatedPeer, to: SimulatedPeer): string => `${from.name} ${to.name}`

@@ -8,7 +8,6 @@ import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { VirtualClock } from './clock.js'
 import type { NetworkModel } from './network.js'
 import type { Device, SimulatedPeer } from './peer.js'
-import type { OpenPeer } from './process.js'
 import type { SimulatedTask, SwarmFigures } from './task.js'
 import type { TrainerFault } from './trainer.js'
 
@@ -24,13 +23,10 @@ export interface SimulationOptions {
   readonly dimensions?: number
   /** The task to train instead of the toy. */
   readonly task?: SimulatedTask
-  /** Shared by several swarms in the same simulation. */
   readonly clock?: VirtualClock
   readonly lines?: LinkQueues
   /** Those of the toy by default. */
   readonly figures?: SwarmFigures
-  /** Opens the processes, if this is the upper swarm. */
-  readonly open?: OpenPeer
   /** Called after every event. */
   readonly stepped?: (peer: SimulatedPeer, before: PeerState, after: PeerState) => void
   /** Decides whether a finished round fails, and how; by default none do. */

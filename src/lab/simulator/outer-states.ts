@@ -1,24 +1,19 @@
 // The versions that a simulated process holds. They are passed between peers by reference; only the
 // size of their bytes matters.
 
-import type { CodecName } from '../../base/codec-names.js'
 import type { Hash, Version } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { SerialQueue } from '../../base/serial-queue.js'
 import type { ServedThetas } from '../../peer/runtime/executor.js'
 import type { FetchedThetas } from '../../peer/runtime/model-fetches.js'
-import type { CodedReport, LatestStates } from '../../peer/runtime/replica-duties.js'
-import type { OuterBody } from '../../protocol/core/ledger/entries.js'
+import type { LatestStates } from '../../peer/runtime/replica-duties.js'
+import type { ApplyEntry } from '../../protocol/core/ledger/entries.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import type { NeededVersions } from '../../protocol/core/needed-versions.js'
 import { statesKept, thetasKept } from '../../protocol/outer/memory.js'
-import { unreported } from '../../protocol/outer/merge.js'
 import type { Snapshot, StateDigests } from '../../protocol/outer/snapshot.js'
-import { type Codec, codecNamed } from '../../protocol/vectors/codec.js'
 import { digestVector } from '../../protocol/vectors/digest.js'
-import { compress } from '../../protocol/vectors/error-feedback.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
-import { chunkLayoutOf } from '../../protocol/wire/chunks.js'
 import type { OuterSteps } from './outer-steps.js'
 
 /** Duration of an outer step of the toy, which is short compared to a round. */
@@ -41,8 +36,6 @@ export function savedTheta(theta: Float32Array): Uint8Array {
 
 export interface StatesParts {
   readonly outerSteps: OuterSteps
-  /** All codecs, including those that the run does not allow, because the report of a cluster may use any. */
-  readonly allCodecs: ReadonlyMap<CodecName, Codec>
   readonly outerStepMs?: number
   /** Resolves after the given time, if the process is still alive. */
   readonly passed: (ms: number) => Promise<void>
@@ -65,26 +58,17 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Ser
     this.#newest = Math.max(0, ...held.keys())
   }
 
-  next(entry: OuterBody, ledger: LedgerState, payloads: readonly Uint8Array[]): Promise<StateDigests> {
+  apply(entry: ApplyEntry, ledger: LedgerState, payload: Uint8Array): Promise<StateDigests> {
     return this.#turns.take(async () => {
       const { version } = ledger
       const before = this.held.get(version - 1)
       if (before === undefined) throw new Error(`version ${version - 1} is missing`)
       await this.parts.passed(this.parts.outerStepMs ?? toyStepMs)
-      const next = this.parts.outerSteps.next(before, entry, ledger, payloads)
+      const next = this.parts.outerSteps.next(before, entry, ledger, payload)
       this.#hold(next)
       this.#newest = version
       return next
     })
-  }
-
-  async report(codec: CodecName): Promise<CodedReport> {
-    const newest = this.held.get(this.#newest)
-    if (newest === undefined) throw new Error('the newest version is missing')
-    // What compression loses remains to be reported.
-    const moved = unreported(newest.outer)
-    const { payload, norm } = compress(moved, null, codecNamed(this.parts.allCodecs, codec))
-    return { payload, chunkLayout: chunkLayoutOf(payload, sha256), norm }
   }
 
   async snapshot(version: Version): Promise<Snapshot | undefined> {

@@ -2,7 +2,7 @@
 import type { CodecName } from '../../base/codec-names.js'
 import type { Hash } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
-import { type OuterBody, payloadsOf } from '../../protocol/core/ledger/entries.js'
+import type { ApplyEntry } from '../../protocol/core/ledger/entries.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import { fragmentCount, type WholeState } from '../../protocol/outer/fragments.js'
 import { nextSnapshot, type OuterRules, type Snapshot } from '../../protocol/outer/snapshot.js'
@@ -40,23 +40,22 @@ export class OuterSteps {
   readonly #codecs: ReadonlyMap<CodecName, Codec>
 
   constructor(private readonly rules: OuterRules & Pick<RunConfig, 'compression'>) {
-    // The report of a cluster may use any codec.
+    // A merge has a codec of its own.
     this.#codecs = codecsOf({ ...rules.compression, codec: 'auto' })
   }
 
   /**
    * @param ledger the state after the entry
-   * @param payloads those that the entry refers to
    * @throws VersionBroken if the result contains values that are not finite
    */
-  next(before: Snapshot, entry: OuterBody, ledger: LedgerState, payloads: readonly Uint8Array[]): Snapshot {
-    const numbers =
-      entry.kind === 'apply' ? [entry.weight, entry.learningRate, entry.apart?.steps, entry.tuned] : []
-    const by = `${ledger.version} ${payloadsOf(entry).join()} ${JSON.stringify(numbers)}`
+  next(before: Snapshot, entry: ApplyEntry, ledger: LedgerState, payload: Uint8Array): Snapshot {
+    const numbers = [entry.weight, entry.learningRate, entry.apart?.steps, entry.tuned]
+    const by = `${ledger.version} ${entry.payload} ${JSON.stringify(numbers)}`
     const known = this.#computed.findLast((step) => step.from === before.outer && step.by === by)
     if (known !== undefined) return { ...known.made, ledger }
-    const vectors = this.#decoded(entry, payloads, before.outer.theta.length)
-    const next = nextSnapshot(before, entry, ledger, vectors, this.rules, this.#sha256)
+    const fragment = fragmentAt(before.outer.theta.length, fragmentCount(this.rules), entry.fragment ?? 0)
+    const g = codecNamed(this.#codecs, entry.codec).decode(payload, lengthOf(fragment))
+    const next = nextSnapshot(before, entry, ledger, g, this.rules, this.#sha256)
     const { ledger: _, ...made } = next
     this.#computed.push({ from: before.outer, by, made })
     if (this.#computed.length > cacheSize) this.#computed.shift()
@@ -65,21 +64,6 @@ export class OuterSteps {
       this.#corruptDigests.add(next.stateDigest)
     }
     return next
-  }
-
-  #decoded(
-    entry: OuterBody,
-    [payload, sent]: readonly Uint8Array[],
-    parameters: number,
-  ): readonly Float32Array[] {
-    const decode = (name: CodecName, bytes: Uint8Array, length: number) =>
-      codecNamed(this.#codecs, name).decode(bytes, length)
-    if (entry.kind === 'apply') {
-      const fragment = fragmentAt(parameters, fragmentCount(this.rules), entry.fragment ?? 0)
-      return [decode(entry.codec, payload, lengthOf(fragment))]
-    }
-    const theta = decode('fp32', payload, parameters)
-    return entry.sent === null ? [theta] : [theta, decode(entry.sent.codec, sent, parameters)]
   }
 
   readonly #sha256 = (bytes: Uint8Array): Hash => {

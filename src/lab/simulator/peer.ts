@@ -7,7 +7,7 @@ import type { Executor } from '../../peer/runtime/executor.js'
 import { UsageMeter } from '../../peer/runtime/usage.js'
 import type { Role } from '../../protocol/core/ledger/entries.js'
 import { termAt } from '../../protocol/core/ledger/log.js'
-import type { Channel, Manifest, Message, Topic } from '../../protocol/core/messages.js'
+import type { Manifest, Message, Topic } from '../../protocol/core/messages.js'
 import type { DurableState, PeerSetup } from '../../protocol/core/state.js'
 import type { SiteDataset } from '../../protocol/outer/site-shares.js'
 import type { Snapshot } from '../../protocol/outer/snapshot.js'
@@ -25,8 +25,6 @@ export interface Device extends Pace {
   readonly role?: Role
   /** Two peers that are both behind NAT cannot connect to each other. */
   readonly behindNat?: boolean
-  /** Connects only to peers of its own cluster. */
-  readonly staysInCluster?: boolean
   /** Its speed is unknown until its first round is done, like that of a user's own loop. */
   readonly isUncalibrated?: boolean
   /** Has no memory to spare for shared steps. */
@@ -65,7 +63,7 @@ export interface Memory {
   readonly snapshots: Map<Version, Snapshot>
   /** Starts the peer's participation in the swarm. @param speed local steps per second */
   begin(speed: number | null): void
-  hear(from: PeerId, message: Message, channel: Channel): void
+  hear(from: PeerId, message: Message): void
   connected(peer: PeerId): void
   disconnected(peer: PeerId): void
   close(): void
@@ -79,9 +77,8 @@ export class SimulatedPeer {
   outcome: string | null = null
   /** Events queued while the process is paused; null while it runs. */
   paused: (() => void)[] | null = null
-  /** These belong to the process, which may also be a peer in another swarm. */
-  account: UsageMeter
-  meter = new Meter()
+  readonly account: UsageMeter
+  readonly meter = new Meter()
 
   constructor(
     /** Changes if the peer loses its disk. */

@@ -1,34 +1,29 @@
 // Runs the production runtime in a simulated process, with a virtual clock, network and disk.
 
-import type { CodecName } from '../../base/codec-names.js'
 import { copyOf, isHandle } from '../../base/vectors.js'
 import { ApartWork } from '../../peer/runtime/apart/apart-work.js'
 import type { BestStore } from '../../peer/runtime/best-version.js'
 import type { EncodeRequest } from '../../peer/runtime/coding.js'
-import type { Dispatch, Driver } from '../../peer/runtime/driver.js'
+import type { Dispatch } from '../../peer/runtime/driver.js'
 import { Rounds } from '../../peer/runtime/rounds.js'
 import { StepExchanges } from '../../peer/runtime/step-exchange.js'
-import { type ReplicaStore, SwarmPeer } from '../../peer/runtime/swarm-peer.js'
-import type { UpperPeerParts } from '../../peer/runtime/upper/upper-peer.js'
+import { SwarmPeer } from '../../peer/runtime/swarm-peer.js'
 import type { Effect, EffectOf, NewEvent, PeerEvent } from '../../protocol/core/events.js'
 import type { Report } from '../../protocol/core/reports.js'
-import type { PeerState } from '../../protocol/core/state.js'
+import type { PeerSetup, PeerState } from '../../protocol/core/state.js'
 import { hasSlowHost } from '../../protocol/outer/round-costs.js'
 import type { Snapshot } from '../../protocol/outer/snapshot.js'
-import type { Codec } from '../../protocol/vectors/codec.js'
 import { checkFeasible } from './invariants/feasible.js'
 import { type MeshParts, VirtualMesh } from './mesh.js'
 import { savedTheta, VirtualStates } from './outer-states.js'
 import type { OuterSteps } from './outer-steps.js'
 import { stepsMs } from './pace.js'
-import type { Memory, Open, SimulatedPeer } from './peer.js'
+import type { Memory, SimulatedPeer } from './peer.js'
 import { inMemory } from './task.js'
 import { type TrainerParts, VirtualTrainer } from './trainer.js'
 
 export interface ProcessParts extends MeshParts, TrainerParts {
   readonly outerSteps: OuterSteps
-  /** All codecs, including those that the run does not allow, because the report of a cluster may use any. */
-  readonly allCodecs: ReadonlyMap<CodecName, Codec>
   /** Called with every event and the resulting effects, before any effect is executed. */
   readonly decided: (
     peer: SimulatedPeer,
@@ -43,47 +38,91 @@ export interface ProcessParts extends MeshParts, TrainerParts {
   readonly checkpoint: (peer: SimulatedPeer, checkpoint: EffectOf<'checkpoint'>) => void
 }
 
-/** @param snapshots the initial snapshots of the process */
-export type OpenPeer = (
-  parts: ProcessParts,
-  peer: SimulatedPeer,
-  ...given: Parameters<Open>
-) => ReturnType<Open>
-
 /** Duration of a validation of the toy, which is short compared to a round. */
 const validationMs = 5
 
 /** Resolves once work of this duration is done. */
 type Busy = (ms: number) => Promise<void>
 
-/** Opens the process of a peer in its swarm. */
-export const openProcess: OpenPeer = (parts, peer, setup, snapshots) => {
-  const { processes } = parts
-  const { disk } = peer
+/** @param snapshots the initial snapshots of the process */
+export function openProcess(
+  parts: ProcessParts,
+  peer: SimulatedPeer,
+  setup: PeerSetup,
+  snapshots: Memory['snapshots'],
+): Omit<Memory, 'snapshots'> {
+  const { clock, processes, invariants, outerSteps } = parts
+  const { disk, device } = peer
   const mesh = new VirtualMesh(peer, parts)
   const trainer = new VirtualTrainer(peer, { ...parts, task: taskOf(parts, peer) })
-  const { overheads, gpu } = peer.device
+  const { overheads, gpu } = device
   const work: Busy = (ms) => {
     if (overheads !== undefined && gpu === undefined) trainer.interrupt(ms)
     return processes.passed(peer, ms)
   }
   const onGpu: Busy = async (ms) => processes.passed(peer, await trainer.reserve(ms))
-  const common = commonParts(parts, peer, gpu === undefined ? work : onGpu)
-  const isCluster = setup.run.hierarchy !== undefined
+  const world = processes.worldOf(peer)
+  const fail = (error: unknown) => clock.fail(error)
   const own: SwarmPeer<Snapshot> = new SwarmPeer<Snapshot>({
-    ...{ ...common, ...storeOf(parts, peer, snapshots, work), setup, mesh },
+    ...{ setup, world, mesh, fail, log: disk, payloads: disk, snapshots: disk },
+    states: new VirtualStates(snapshots, {
+      outerSteps,
+      passed: work,
+      fail,
+      outerStepMs: overheads?.outerStepMs,
+    }),
     bestStore: bestStoreOf(peer),
     initialModel: async () => parts.task.initial(),
     work: takeRounds,
-    upperModel: isCluster
-      ? async ({ digest, donors }) => void (await own.contributions.payload(digest, donors))
-      : null,
+    // Simulated peers always transfer content as a whole.
+    deltaBase: async () => ({}),
+    checkpoint: async (version, _, loss) => parts.checkpoint(peer, { type: 'checkpoint', version, loss }),
+    evaluate: async (theta, batches) => {
+      const found = await clock.result(
+        taskOf(parts, peer).evaluate(isHandle(theta) ? await copyOf(theta) : theta, batches),
+      )
+      // A forward pass takes a third of a step.
+      const ms = batches === undefined ? device.validationMs : stepsMs(device, clock.now, batches) / 3
+      await (gpu === undefined ? work : onGpu)(ms ?? validationMs)
+      return found
+    },
+    conclude: (say) => {
+      peer.account.finish()
+      say(peer.account.finalStats(peer.meter.until(clock.now)))
+    },
+    corpus: {
+      serve: async ({ kind }) => {
+        throw new Error(`simulated peers have no ${kind}`)
+      },
+    },
+    // Revoked peers remain connected in a simulation.
+    shutOut: () => {},
+    report: (report) => parts.report(peer, report),
+    dispatch: (event) => {
+      // Events from a process that has died are ignored.
+      if (peer.memory?.driver !== own.driver) return
+      if (event.type === 'message' && event.from === peer.id) invariants.sent(peer, event.message)
+      processes.tell(peer, event)
+    },
+    beforeEffect: () => {},
+    observer: {
+      decided: (event, effects, state) => {
+        for (const effect of effects) checkFeasible(peer, state.setup, effect)
+        for (const effect of effects) invariants.work.checkPrivacy(effect)
+        parts.decided(peer, event, effects, state)
+        for (const effect of effects)
+          if (effect.type === 'forget-contribution' && effect.outcome !== null)
+            invariants.work.forgotten(effect.assignment, effect.outcome)
+      },
+      stepped: (before, after) => parts.stepped(peer, before, after),
+    },
+    isFatal: () => false,
   })
   const { driver, contributions, serve } = own
   driver.ended.then(({ outcome }) => {
     peer.outcome = outcome
     trainer.close()
-  }, common.fail)
+  }, fail)
   const tell = (event: NewEvent) => processes.tell(peer, event)
   return {
     ...{ driver, mesh, contributions, serve },
@@ -102,7 +141,6 @@ export const openProcess: OpenPeer = (parts, peer, setup, snapshots) => {
 
   function takeRounds(dispatch: Dispatch) {
     const { account } = peer
-    const { world, fail } = common
     // The trainer adds its time itself, since it does not take its steps one by one.
     const time = { begin: () => account.begin(), stepped: () => {}, roundDone: () => {} }
     const { workerRecords: records, apartRecords, workerRecord: kept } = disk
@@ -143,81 +181,3 @@ const bestStoreOf = ({ disk }: SimulatedPeer): BestStore => ({
   },
   open: async (version) => (disk.best?.version === version ? savedTheta(disk.best.theta) : null),
 })
-
-/** The storage of a replica: its disk, and the versions that it holds in memory. */
-export function storeOf(
-  { clock, processes, outerSteps, allCodecs }: ProcessParts,
-  peer: SimulatedPeer,
-  snapshots: Memory['snapshots'],
-  passed: Busy = (ms) => processes.passed(peer, ms),
-): ReplicaStore<Snapshot> {
-  const fail = (error: unknown) => clock.fail(error)
-  const states = new VirtualStates(snapshots, {
-    outerSteps,
-    allCodecs,
-    passed,
-    fail,
-    outerStepMs: peer.device.overheads?.outerStepMs,
-  })
-  return { log: peer.disk, payloads: peer.disk, snapshots: peer.disk, states }
-}
-
-/** The parts of a peer that are the same in every swarm. */
-export function commonParts(
-  parts: ProcessParts,
-  peer: SimulatedPeer,
-  passed: Busy = (ms) => parts.processes.passed(peer, ms),
-): UpperPeerParts<Snapshot>['holder'] {
-  const { clock, processes, invariants } = parts
-  /** The driver of the current process. Events from a process that has died are ignored. */
-  const driver = () => peer.memory?.driver
-  let own: Driver | undefined
-  return {
-    world: processes.worldOf(peer),
-    // Simulated peers always transfer content as a whole.
-    deltaBase: async () => ({}),
-    checkpoint: async (version, _, loss) => parts.checkpoint(peer, { type: 'checkpoint', version, loss }),
-    evaluate: async (theta, batches) => {
-      const found = await clock.result(
-        taskOf(parts, peer).evaluate(isHandle(theta) ? await copyOf(theta) : theta, batches),
-      )
-      const { device } = peer
-      // A forward pass takes a third of a step.
-      const ms = batches === undefined ? device.validationMs : stepsMs(device, clock.now, batches) / 3
-      await passed(ms ?? validationMs)
-      return found
-    },
-    conclude: (say) => {
-      peer.account.finish()
-      say(peer.account.finalStats(peer.meter.until(clock.now)))
-    },
-    corpus: {
-      serve: async ({ kind }) => {
-        throw new Error(`simulated peers have no ${kind}`)
-      },
-    },
-    // Revoked peers remain connected in a simulation.
-    shutOut: () => {},
-    report: (report) => parts.report(peer, report),
-    dispatch: (event) => {
-      if (own === undefined || driver() !== own) return
-      if (event.type === 'message' && event.from === peer.id) invariants.sent(peer, event.message)
-      processes.tell(peer, event)
-    },
-    beforeEffect: () => {},
-    observer: {
-      decided: (event, effects, state) => {
-        own ??= driver()
-        for (const effect of effects) checkFeasible(peer, state.setup, effect)
-        for (const effect of effects) invariants.work.checkPrivacy(effect)
-        parts.decided(peer, event, effects, state)
-        for (const effect of effects)
-          if (effect.type === 'forget-contribution' && effect.outcome !== null)
-            invariants.work.forgotten(effect.assignment, effect.outcome)
-      },
-      stepped: (before, after) => parts.stepped(peer, before, after),
-    },
-    isFatal: () => false,
-    fail: (error) => clock.fail(error),
-  }
-}

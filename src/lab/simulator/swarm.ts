@@ -11,7 +11,6 @@ import type { PeerSetup } from '../../protocol/core/state.js'
 import { firstSnapshot, type Snapshot } from '../../protocol/outer/snapshot.js'
 import { LinkQueues } from '../../protocol/swarmfile/link-queues.js'
 import type { StopConfig } from '../../protocol/swarmfile/stop-schema.js'
-import { codecsOf } from '../../protocol/vectors/codec.js'
 import { VirtualClock } from './clock.js'
 import { VirtualDisk } from './disk.js'
 import { Invariants } from './invariants/invariants.js'
@@ -83,7 +82,6 @@ export class SimulatedSwarm {
       processes: this.#processes,
       invariants: this.invariants,
       task: this.task,
-      allCodecs: codecsOf({ ...run.compression, codec: 'auto' }),
       network: this.network,
       peers: this.#byId,
       outerSteps: this.#outerSteps,
@@ -110,7 +108,7 @@ export class SimulatedSwarm {
     const peer = this.peer(name)
     if (peer.memory !== null) this.crash(name)
     peer.boot(this.#setup(peer), this.#first, (setup, snapshots) =>
-      (this.options.open ?? openProcess)(this.#parts, peer, setup, snapshots),
+      openProcess(this.#parts, peer, setup, snapshots),
     )
     this.invariants.forget(name)
     peer.memory?.begin(peer.device.isUncalibrated ? null : 1000 / stepsMs(peer.device, this.clock.now, 1))
@@ -278,7 +276,6 @@ export class SimulatedSwarm {
       parameters: this.task.dimensions,
       isWarm: run.warmStart !== undefined,
       isUnattended: true,
-      isUpper: this.options.open !== undefined,
       knowsInitialModel: true,
       ...(peer.device.gpu && { isOnGpu: true, validatesBetweenRounds: true }),
       held: null,

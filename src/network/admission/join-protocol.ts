@@ -96,9 +96,8 @@ export class JoinProtocol {
         later: isTemporary(result.refusal),
         refusal: result.refusal.kind,
       }
-    const { genesis, leader, leaderAddresses, cluster } = result.admitted
-    const placement = cluster === undefined ? {} : { cluster }
-    return this.#withVersion({ accepted: true, genesis, leader, leaderAddresses, ...placement }, connection)
+    const { genesis, leader, leaderAddresses } = result.admitted
+    return this.#withVersion({ accepted: true, genesis, leader, leaderAddresses }, connection)
   }
 
   #answerHello(from: PeerId, hello: Hello): HelloAnswer {

@@ -1,4 +1,4 @@
-// Placement: a joining peer asks which cluster it belongs to, or whether it may found the swarm of one.
+// Placement: a joining peer asks which cluster it belongs to.
 
 import type { Connection, Stream } from '@libp2p/interface'
 import * as z from 'zod'
@@ -7,8 +7,8 @@ import {
   maxCandidates,
   maxSubnets,
   maxTried,
+  type Newcomer,
   type Placement,
-  type PlacementRequest,
   type PlacementSource,
   type Referral,
 } from '../../protocol/ports/placement.js'
@@ -21,18 +21,14 @@ import { readFrame, request, writeFrame } from './request-response.js'
 
 export const PLACEMENT_PROTOCOL = '/skein/placement/1'
 
-const requestSchema = z.discriminatedUnion('kind', [
-  z.strictObject({
-    kind: z.literal('group'),
-    name,
-    cluster: nameSchema.nullable(),
-    addresses: addressesSchema,
-    subnets: z.array(z.union([z.cidrv4(), z.cidrv6()])).max(maxSubnets),
-    machine: hashSchema,
-    tried: z.array(peerIdSchema).max(maxTried),
-  }),
-  z.strictObject({ kind: z.literal('found'), cluster: nameSchema, isGranted: z.literal(true).optional() }),
-])
+const requestSchema = z.strictObject({
+  name,
+  cluster: nameSchema.nullable(),
+  addresses: addressesSchema,
+  subnets: z.array(z.union([z.cidrv4(), z.cidrv6()])).max(maxSubnets),
+  machine: hashSchema,
+  tried: z.array(peerIdSchema).max(maxTried),
+})
 
 const candidateSchema = z.strictObject({
   id: peerIdSchema,
@@ -64,7 +60,7 @@ export class PlacementProtocol {
   ) {}
 
   /** Rejects if the answer is missing or malformed. */
-  request(connection: Connection, asked: PlacementRequest): Promise<Placement | Referral> {
+  request(connection: Connection, asked: Newcomer): Promise<Placement | Referral> {
     return request(connection, PLACEMENT_PROTOCOL, [this.run.entered(), asked], answerSchema, this.meter)
   }
 

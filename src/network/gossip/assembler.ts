@@ -27,8 +27,6 @@ const REMEMBERED = 256
 
 interface Open {
   readonly manifest: Manifest
-  /** The swarm in which it was published. */
-  readonly swarm: string | null
   readonly assembly: Assembly
   lastMs: number
   /** The usual interval between chunks: a decaying maximum, in ms. */
@@ -42,8 +40,8 @@ interface Author {
 }
 
 interface Events {
-  complete: [author: PeerId, manifest: Manifest, payload: Uint8Array, swarm: string | null]
-  incomplete: [author: PeerId, manifest: Manifest, swarm: string | null]
+  complete: [author: PeerId, manifest: Manifest, payload: Uint8Array]
+  incomplete: [author: PeerId, manifest: Manifest]
   refused: [author: PeerId, what: string, reason: string]
 }
 
@@ -54,7 +52,7 @@ export class Assembler extends EventEmitter<Events> {
   #closed = false
 
   /** @param fits whether a contribution can have this shape and size. No memory is reserved for any other. */
-  constructor(private readonly fits: (manifest: Manifest, swarm: string | null) => boolean) {
+  constructor(private readonly fits: (manifest: Manifest) => boolean) {
     super()
   }
 
@@ -63,7 +61,7 @@ export class Assembler extends EventEmitter<Events> {
     return [...this.#authors.values()].some(({ open }) => open.has(payload))
   }
 
-  begin(author: PeerId, manifest: Manifest, swarm: string | null = null): void {
+  begin(author: PeerId, manifest: Manifest): void {
     // Gossip still arrives while a peer sends its last messages.
     if (this.#closed) return
     const { open, early } = this.#author(author)
@@ -73,9 +71,9 @@ export class Assembler extends EventEmitter<Events> {
       this.emit('refused', author, 'manifest', flaw)
       return
     }
-    if (!fitsGossip(manifest) || !this.fits(manifest, swarm)) {
+    if (!fitsGossip(manifest) || !this.fits(manifest)) {
       this.#settled.add(key(author, manifest.payload))
-      this.emit('incomplete', author, manifest, swarm)
+      this.emit('incomplete', author, manifest)
       return
     }
     // It was published again, for example after a restart, so its chunks will arrive again.
@@ -83,7 +81,6 @@ export class Assembler extends EventEmitter<Events> {
     if (open.size >= MAX_OPEN_PER_AUTHOR) this.#giveUp(author, open.values().next().value as Open)
     const entry: Open = {
       manifest,
-      swarm,
       assembly: new Assembly(manifest, sha256),
       lastMs: performance.now(),
       gapMs: null,
@@ -146,7 +143,7 @@ export class Assembler extends EventEmitter<Events> {
 
   #complete(author: PeerId, entry: Open): void {
     this.#settle(author, entry)
-    this.emit('complete', author, entry.manifest, entry.assembly.payload(), entry.swarm)
+    this.emit('complete', author, entry.manifest, entry.assembly.payload())
   }
 
   #restartTimeout(author: PeerId, entry: Open): void {
@@ -159,7 +156,7 @@ export class Assembler extends EventEmitter<Events> {
 
   #giveUp(author: PeerId, entry: Open): void {
     this.#settle(author, entry)
-    this.emit('incomplete', author, entry.manifest, entry.swarm)
+    this.emit('incomplete', author, entry.manifest)
   }
 
   #settle(author: PeerId, entry: Open): void {

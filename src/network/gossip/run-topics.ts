@@ -9,10 +9,6 @@ import type { Gossip } from './gossip.js'
 import { Publisher } from './publishing.js'
 import { topicName } from './topics.js'
 
-/**
- * Each call names a swarm: the cluster whose own swarm is meant, or null for the only one or the one above
- * the clusters.
- */
 export class RunTopics {
   readonly #publisher: Publisher
 
@@ -25,38 +21,33 @@ export class RunTopics {
     this.#publisher = new Publisher(gossip)
   }
 
-  subscribe(topic: Topic, swarm: string | null): void {
-    this.gossip.subscribe(this.#name(topic, swarm))
+  subscribe(topic: Topic): void {
+    this.gossip.subscribe(this.#name(topic))
   }
 
-  unsubscribe(topic: Topic, swarm: string | null): void {
-    this.gossip.unsubscribe(this.#name(topic, swarm))
+  unsubscribe(topic: Topic): void {
+    this.gossip.unsubscribe(this.#name(topic))
   }
 
-  publish(topic: Topic, message: Message, swarm: string | null): void {
+  publish(topic: Topic, message: Message): void {
     for (const frame of sealedFrames(this.run.entered(), message)) {
       this.gossip
-        .publish(this.#name(topic, swarm), frame, 'everyone')
+        .publish(this.#name(topic), frame, 'everyone')
         .catch((error) => this.refused(null, `publishing ${message.type}`, innermost(error)))
     }
   }
 
   /** Resolves when the last chunk has been sent to the majority of subscribers. */
-  publishContribution(
-    topic: Topic,
-    manifest: Manifest,
-    payload: Uint8Array,
-    swarm: string | null,
-  ): Promise<void> {
-    return this.#publisher.publish(this.run.entered(), this.#name(topic, swarm), manifest, payload)
+  publishContribution(topic: Topic, manifest: Manifest, payload: Uint8Array): Promise<void> {
+    return this.#publisher.publish(this.run.entered(), this.#name(topic), manifest, payload)
   }
 
   /** The topic's name. Also registers the topic, so that its messages are decoded. */
-  #name(topic: Topic, swarm: string | null): string {
+  #name(topic: Topic): string {
     const run = this.run.entered()
-    const name = topicName(run, topic, swarm)
+    const name = topicName(run, topic)
     this.gossip.allow(name, (sender, author, bytes) => {
-      const origin = { run, swarm, sender, author }
+      const origin = { run, sender, author }
       return topic.kind === 'gradients'
         ? this.inbound.gradientFrame(bytes, origin)
         : this.inbound.gossipMessage(bytes, origin)

@@ -2,17 +2,8 @@
 import type { RunId } from '../../base/ids.js'
 import type { Topic } from '../../protocol/core/messages.js'
 
-/** @param swarm the cluster whose own swarm it is; null for the only swarm, or the one above the clusters */
-export function topicName(run: RunId, topic: Topic, swarm: string | null): string {
-  const prefix = swarm === null ? `skein/${run}` : `skein/${run}/of/${swarm}`
-  switch (topic.kind) {
-    case 'ledger':
-      return `${prefix}/ledger`
-    case 'assignments':
-    case 'gradients':
-      return `${prefix}/${topic.kind}/${topic.cluster}`
-  }
-}
+export const topicName = (run: RunId, topic: Topic): string =>
+  topic.kind === 'ledger' ? `skein/${run}/ledger` : `skein/${run}/${topic.kind}/${topic.cluster}`
 
 /** The cluster whose members subscribe to this topic; null if peers of other clusters do, too. */
 export const subscribingCluster = (topic: string): string | null =>
@@ -20,7 +11,6 @@ export const subscribingCluster = (topic: string): string | null =>
 
 /** Whether a topic belongs to this run, or to any run while none is known. */
 export function isTopicOf(run: RunId | null, topic: string): boolean {
-  if (!/^skein\/[0-9a-f]{16,64}\/(of\/.{1,64}\/)?(ledger|(assignments|gradients)\/.{1,64})$/.test(topic))
-    return false
+  if (!/^skein\/[0-9a-f]{16,64}\/(ledger|(assignments|gradients)\/.{1,64})$/.test(topic)) return false
   return run === null || topic.startsWith(`skein/${run}/`)
 }

@@ -34,12 +34,9 @@ export type Progress = z.infer<typeof progressSchema>
 
 type ReadRun = Pick<Genesis, 'run' | 'data' | 'reading' | 'priorTokens'>
 
-/**
- * Whether a new run can go on from where this one stopped reading. Only whole models on plain text are continued. In a
- * hierarchical run, no peer knows all shards.
- */
+/** Whether a new run can go on from where this one stopped reading. Only whole models on plain text are continued. */
 const canContinue = ({ run, data }: ReadRun): boolean =>
-  isOfLanguage(run.model) && (run.adapter ?? run.hierarchy ?? data.packing) === undefined && !isPrivate(run)
+  isOfLanguage(run.model) && (run.adapter ?? data.packing) === undefined && !isPrivate(run)
 
 /** What a checkpoint records; undefined for a run that cannot be continued. */
 export function progressOf(genesis: ReadRun, { shards, steps }: LedgerState): Progress | undefined {

@@ -1,6 +1,5 @@
 // Produces the results of a peer's run: its checkpoints, and samples of the model's output.
 
-import type { Version } from '../../base/ids.js'
 import { type Vector, whileKept } from '../../base/vectors.js'
 import type { Report } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
@@ -9,16 +8,14 @@ import { RoundAborted } from '../../protocol/ports/trainer.js'
 import { isFineTune, usesLastVersion } from '../../protocol/recipe/choices.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { reasonOf } from '../runtime/reason.js'
+import type { SwarmPeer } from '../runtime/swarm-peer.js'
+import type { StorableSnapshot } from '../store/snapshot.js'
 import { Checkpointer } from './checkpointer.js'
 import type { Evaluation } from './evaluation.js'
 import { type CheckpointedRun, pruneCheckpointsOf, writeCheckpoint } from './run-checkpoints.js'
 
-/** Access to the state and the versions of a running peer. */
-export interface HeldRun {
-  readonly state: PeerState
-  /** Returns a version's parameters, or undefined if they are no longer in memory. */
-  theta(version: Version): Promise<Vector | undefined>
-}
+/** The state and the versions of a running peer. */
+type HeldRun = Pick<SwarmPeer<StorableSnapshot>, 'driver' | 'best'>
 
 export class Results {
   readonly checkpointer: Checkpointer
@@ -31,7 +28,7 @@ export class Results {
     private readonly held: () => HeldRun | null,
     private readonly report: (report: Report) => void,
   ) {
-    const validation = () => held()?.state.replica?.ledger.validation
+    const validation = () => held()?.driver.state.replica?.ledger.validation
     this.#isBestResult = isFineTune(run.genesis.run, isWarm) && !usesLastVersion(run.genesis)
     this.checkpointer = new Checkpointer({
       folder: run.folder,
@@ -54,7 +51,9 @@ export class Results {
     // Errors are ignored. The end of the run may interrupt this work, and other problems recur in the next
     // validation or checkpoint.
     if (!isPrivate(this.run.genesis.run))
-      evaluation.showProgress(validated, async () => this.held()?.theta(version), options).catch(() => {})
+      evaluation
+        .showProgress(validated, async () => this.held()?.best.theta(version), options)
+        .catch(() => {})
     this.checkpointer.validated(version, loss).catch(() => {})
   }
 
@@ -70,7 +69,7 @@ export class Results {
     const isWriter = delegate === null ? lead !== null : delegate === setup.self.id
     const version = (this.#isBestResult ? result?.version : undefined) ?? replica?.applied
     if (version === undefined || (!isWriter && setup.self.siteDataset === undefined)) return
-    const theta = (await this.held()?.theta(version)) ?? (await this.checkpointer.read(version))
+    const theta = (await this.held()?.best.theta(version)) ?? (await this.checkpointer.read(version))
     if (theta === undefined) return
     await whileKept(theta, async () => {
       await evaluation.writeSample(version, theta, this.run.genesis.run.seed)

@@ -32,7 +32,7 @@ export class LiveTensorBoard {
   constructor(private readonly parts: TensorBoardParts) {}
 
   readonly hear = (record: EventRecord): void => {
-    if (record.type === 'validated' && record.swarm === undefined)
+    if (record.type === 'validated')
       this.#write(record, this.parts.runSteps(), { validation_loss: record.loss })
     if (record.type !== 'step-loss') return
     this.#sinceMs ??= timeOf(record) - record.ms

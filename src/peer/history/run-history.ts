@@ -38,16 +38,13 @@ export interface HistoryParts {
   readonly paths: RunPaths
   readonly mesh: Mesh
   readonly reporter: Reporter
-  /** The core's state in each of the peer's swarms, the upper one first. */
-  readonly states: () => readonly PeerState[]
-  /** The leader of the upper swarm and the speakers of the clusters; null if this peer has no part there. */
-  readonly upperPeers: () => Donors | null
+  readonly state: () => PeerState
 }
 
 export class RunHistory {
   readonly #exchange: HistoryExchange
   readonly #reader: HistoryReader
-  readonly #understudies = new Map<string | null, Understudy>()
+  readonly #understudy = new Understudy()
   /** The ids of the peers in this run folder, by name. */
   readonly #local = new Map<string, string>()
   /** Opened with the first record, as most sessions have none. */
@@ -69,32 +66,31 @@ export class RunHistory {
       onFailure: this.#warn,
     })
     reporter.listen((record) => {
-      const { lead } = parts.states().at(record.swarm === undefined ? 0 : -1)!
-      if (!repeated.includes(record.type) || lead !== null) this.#add(record)
+      if (!repeated.includes(record.type) || parts.state().lead !== null) this.#add(record)
     })
   }
 
-  /** Called after each event of a cluster's swarm, or of the run (null). */
-  stepped(swarm: string | null, before: PeerState, after: PeerState): void {
+  /** Called after each event of the core. */
+  stepped(before: PeerState, after: PeerState): void {
     if (before.lead !== null) return
-    if (after.lead === null) this.#understudyOf(swarm).follow(before, after)
-    else this.#takingOver = this.#takingOver.then(() => this.#takeOver(swarm)).catch(this.#warn)
+    if (after.lead === null) this.#understudy.follow(before, after)
+    else this.#takingOver = this.#takingOver.then(() => this.#takeOver()).catch(this.#warn)
   }
 
   /** Completes the history once the run has finished. @returns its end, if another machine has summed it up */
   async finish(): Promise<RecordOf<'run-finished'> | null> {
-    const { states } = this.parts
     await this.#stopWriting()
     const { leader, replicas } = this.#donors()
-    const { lead, setup } = states().at(-1)!
-    const members = lead === null || isCrowd(lead.proposed, setup) ? [] : presentMembers(lead.proposed)
+    const state = this.parts.state()
+    const { lead, setup } = state
+    const members = lead === null || isCrowd(lead.proposed) ? [] : presentMembers(lead.proposed)
     const expected = members.flatMap(({ id, role }) => (role === 'worker' ? [] : id))
-    const delegate = delegateOf(states()[0])
+    const delegate = delegateOf(state)
     await this.#exchange.finish(
-      [...expected, ...(lead?.ending.guests ?? []), ...(states()[0].lead === null ? [] : replicas)],
+      [...expected, ...(lead?.ending.guests ?? []), ...(lead === null ? [] : replicas)],
       delegate === setup.self.id ? 'self' : delegate,
     )
-    if (leader === null ? states()[0].lead !== null : this.#isLocal(leader)) return null
+    if (leader === null ? this.parts.state().lead !== null : this.#isLocal(leader)) return null
     await this.#read()
     return this.#end
   }
@@ -119,25 +115,23 @@ export class RunHistory {
   }
 
   /** The missing records get a session of their own, as the views have not had them from this peer. */
-  async #takeOver(swarm: string | null): Promise<void> {
+  async #takeOver(): Promise<void> {
     const { paths, name, session } = this.parts
-    const understudy = this.#understudyOf(swarm)
-    if (understudy.isEmpty) return
+    if (this.#understudy.isEmpty) return
     this.#reader.skip(session)
     await this.#read()
-    const missing = understudy.takeMissing()
+    const missing = this.#understudy.takeMissing()
     if (missing.length === 0) return
     const log = await EventLog.open(sessionPath(paths.history, newSession()), this.#warn)
     const reporter = new Reporter(name, [(record) => belongsInHistory(record) && log.write(record)])
-    missing.forEach(swarm === null ? reporter.report : reporter.of(swarm))
+    missing.forEach(reporter.report)
     await log.close()
   }
 
   async #read(): Promise<void> {
     for (const batch of this.#reader.batches()) {
       for (const record of batch) {
-        this.#understudyOf(record.swarm ?? null).saw(record)
-        if (record.swarm !== undefined) continue
+        this.#understudy.saw(record)
         if (record.type === 'run-finished') this.#end = record
         // A finished run may have been continued.
         if (record.type === 'applied' && record.version > (this.#end?.versions ?? 0)) this.#end = null
@@ -146,27 +140,16 @@ export class RunHistory {
     }
   }
 
-  #understudyOf(swarm: string | null): Understudy {
-    const understudy = this.#understudies.get(swarm) ?? new Understudy()
-    this.#understudies.set(swarm, understudy)
-    return understudy
-  }
-
   #donors(): Donors {
-    const { states, upperPeers, mesh, paths } = this.parts
-    const [own, upper] = [states().at(-1)!, upperPeers()]
+    const { state, mesh, paths } = this.parts
+    const { worker, finishing, replica, leader } = state()
     // A crowd's leader cannot serve every worker, and only its first round tells a worker that it is in one.
-    const { inCrowd, now, base } = own.worker
-    const isUnsure = base === 0 && now.phase === 'idle' && own.finishing === null
-    if (own.replica === null && (inCrowd || isUnsure) && sessionsIn(paths.history).length === 0)
+    const isUnsure = worker.base === 0 && worker.now.phase === 'idle' && finishing === null
+    if (replica === null && (worker.inCrowd || isUnsure) && sessionsIn(paths.history).length === 0)
       return { leader: null, replicas: [] }
-    const { leader } = upper ?? own
-    const replicas = states().flatMap(({ replica }) =>
-      replica === null ? [] : presentReplicas(replica.ledger),
-    )
     return {
       leader: leader === mesh.self ? null : leader,
-      replicas: [...replicas.map(({ id }) => id), ...(upper?.replicas ?? [])],
+      replicas: replica === null ? [] : presentReplicas(replica.ledger).map(({ id }) => id),
     }
   }
 

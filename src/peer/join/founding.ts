@@ -49,25 +49,14 @@ export function foundRun(
 ): Genesis {
   const { name, clusters } = swarm
   const genesis = { format: 1, name, run: portableRun(run), data, clusters, founder } as const
-  const founders = swarm.run.hierarchy === undefined ? {} : { heads: clusterFoundersOf(swarm) }
   const written = valuesBefore(swarm.run, run)
   const fitted = Object.keys(written).length === 0 ? {} : { written }
-  return { ...genesis, ...start, ...founders, ...fitted, nonce: randomUUID() }
+  return { ...genesis, ...start, ...fitted, nonce: randomUUID() }
 }
 
 /** The genesis with a stop rule that replaces the file's; unchanged for null. */
 export const withStopRule = (genesis: Genesis, stop: StopConfig | null): Genesis =>
   stop === null ? genesis : { ...genesis, run: { ...genesis.run, stop }, stopOfFile: genesis.run.stop }
-
-/** The first peer of each cluster founds its own swarm. */
-function clusterFoundersOf({ clusters, peers }: SwarmFile): Record<string, string> {
-  return Object.fromEntries(
-    clusters.flatMap(({ name }) => {
-      const founder = peers.find(({ cluster }) => cluster === name)
-      return founder === undefined ? [] : [[name, founder.name]]
-    }),
-  )
-}
 
 export async function saveGenesis(path: string, genesis: Genesis): Promise<void> {
   await writeFileAtomically(path, [new TextEncoder().encode(genesisText(genesis))])
@@ -194,8 +183,6 @@ const isReplaced = ({ stopOfFile }: Genesis, stop: StopConfig): boolean =>
 export interface KnownLeader {
   readonly leader: PeerId | null
   readonly leaderAddresses: readonly string[]
-  /** The member's own cluster, if clusters are swarms of their own; the default for a joining peer. */
-  readonly cluster?: string
 }
 
 /** Admits peers that ask for this run, or for no particular run with a matching configuration. */

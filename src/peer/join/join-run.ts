@@ -111,7 +111,7 @@ export async function foundNewRun(
   checkHasLayout(swarm.run)
   checkNotOver(initialStopRule(options) ?? swarm.run.stop, Date.now())
   const listener = refusingIdleLayout(corpusReports(reporter, stop))
-  const cluster = clusterFor(options, swarm, { before: null, member: null })
+  const cluster = clusterFor(options, swarm, null)
   const texts = textsBeside(options.folder)
   const launch = {
     isTimed: initialStopRule(options) !== null,
@@ -174,7 +174,7 @@ async function afterPreviousStage(
   )
     throw new UserError(
       'usage',
-      `the members of the run in ${folder} cannot follow: they need the same founder and their tickets, in a run that is neither federated nor hierarchical`,
+      `the members of the run in ${folder} cannot follow: they need the same founder and their tickets, in a run that is not federated`,
       `start a new run from its model: leave out --resume and --out, and add --from ${folder}`,
     )
   const inherited = inheritedFrom({
@@ -205,7 +205,7 @@ export async function continueRun(
       "choose that run's folder with --out, or join it as a new peer without --resume",
     )
   if (options.swarm !== null) checkSameRun(kept, options.swarm.run)
-  const cluster = clusterFor(options, kept, { before: entering.before, member: null })
+  const cluster = clusterFor(options, kept, entering.before)
   const model = await modelOf(kept, options)
   const text = await textOf(kept, model, cluster, options, entering)
   const base = await baseOf(kept, cluster, options, entering)
@@ -221,14 +221,14 @@ export async function joinRun(given: PeerOptions, inbox: Inbox, entering: JoinCo
   const place = membership ?? inbox
   place.search = { greet: (peer) => search.greet(mesh, peer), lost: (peer) => search.lost(peer) }
   for (const peer of membership?.arrivals ?? inbox.connectedPeers) search.greet(mesh, peer)
-  const { genesis, cluster: member } = await search.run(mesh, stop)
+  const genesis = await search.run(mesh, stop)
   place.search = null
   const options = { ...given, swarm: given.swarm && withModelOfRun(genesis, given.swarm) }
   // With tickets, members don't compare configurations, because that would reveal another run's.
   if (membership !== null && options.swarm !== null)
     checkSameFile(genesis, options.swarm.run, options.swarm.name)
   checkEffects({ model: options.model ?? undefined }, options.listen, genesis.run)
-  const cluster = await clusterOfJoiner(options, genesis, member, entering)
+  const cluster = await clusterOfJoiner(options, genesis, entering)
   const model = await modelOf(genesis, options)
   const text = await textOf(genesis, model, cluster, options, entering)
   return {
@@ -238,18 +238,12 @@ export async function joinRun(given: PeerOptions, inbox: Inbox, entering: JoinCo
   }
 }
 
-/** @param member the cluster of the member that answered, in a hierarchical run */
 async function clusterOfJoiner(
   options: PeerOptions,
   genesis: Genesis,
-  member: string | null,
   entering: JoinContext,
 ): Promise<string> {
-  const cluster = clusterFor(options, genesis, { before: null, member })
-  if (cluster === member && isUnplaced(options))
-    entering.reporter.note(
-      `This peer joins cluster ${cluster}, that of the first member to answer. To choose another, use --cluster with one of ${namesOf(genesis)}.`,
-    )
+  const cluster = clusterFor(options, genesis, null)
   if (!genesis.run.outer.aggregate) return cluster
   const run = runIdOf(genesis, sha256)
   enterAt(entering, genesis, cluster)
@@ -258,42 +252,18 @@ async function clusterOfJoiner(
   return cluster
 }
 
-/**
- * The peer's cluster: the one asked for, or else the one given by the swarm file, its previous one, that of
- * the member that answered, or the run's default, in this order.
- *
- * @throws UserError if a hierarchical run has no such cluster, or the folder contains the state of a different cluster's
- * swarm
- */
+/** The peer's cluster: the one asked for, or else that in the swarm file, its previous one, or the run's default. */
 function clusterFor(
-  options: PeerOptions,
+  { cluster, swarm, name }: PeerOptions,
   genesis: Pick<Genesis, 'clusters' | 'run'>,
-  { before, member }: Record<'before' | 'member', string | null>,
+  before: string | null,
 ): string {
-  const { cluster: asked, swarm, name, folder } = options
-  const { clusters, run } = genesis
-  const given = asked ?? swarm?.peers.find((peer) => peer.name === name)?.cluster ?? null
-  const cluster = given ?? before ?? member ?? defaultCluster(genesis)
-  if (run.hierarchy === undefined) return cluster
-  if (!clusters.some((known) => known.name === cluster))
-    throw new UserError(
-      'usage',
-      `the run has no cluster ${cluster}, only ${namesOf(genesis)}`,
-      `choose one of ${namesOf(genesis)} with --cluster${before === null ? ', or omit it' : ''}`,
-    )
-  if (before !== null && cluster !== before)
-    throw new UserError(
-      'usage',
-      `${name} was in cluster ${before}, and its files in ${folder} belong to that cluster's swarm, not to that of ${cluster}`,
-      `continue with --cluster ${before}, or join ${cluster} with a different name and folder`,
-    )
-  return cluster
+  return (
+    cluster ?? swarm?.peers.find((peer) => peer.name === name)?.cluster ?? before ?? defaultCluster(genesis)
+  )
 }
 
 const isUnplaced = ({ cluster, swarm }: PeerOptions): boolean => cluster === null && swarm === null
-
-const namesOf = ({ clusters }: Pick<Genesis, 'clusters'>): string =>
-  clusters.map(({ name }) => name).join(', ')
 
 const modelOf = ({ run }: Genesis, { model, swarm, folder }: PeerOptions): Promise<ModelChoice> =>
   findCustomModel(run.model, [model, swarm?.run.model.module], runPaths(folder).model)

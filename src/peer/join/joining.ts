@@ -33,21 +33,15 @@ const noticeMs = 10_000
 /** How soon to ask a peer again that has not answered or joined a run; reading a corpus takes seconds. */
 const askAgainMs = 1_000
 
-export interface DiscoveredRun {
-  readonly genesis: Genesis
-  /** The cluster of the member that answered; null if clusters are not swarms of their own. */
-  readonly cluster: string | null
-}
-
 /** Searches for the run, and records failures for the notices along the way and the final error. */
 export class RunSearch {
   /** What went wrong with each address or peer, as the final error lists it. */
   readonly #failures = new Map<string, string>()
   /** Why each address could not be reached, from which a remedy is chosen. */
   readonly #failedDials = new Map<string, DialFailure>()
-  #resolve: (found: DiscoveredRun) => void = () => {}
+  #resolve: (found: Genesis) => void = () => {}
   #reject: (error: Error) => void = () => {}
-  readonly #found = new Promise<DiscoveredRun>((resolve, reject) => {
+  readonly #found = new Promise<Genesis>((resolve, reject) => {
     this.#resolve = resolve
     this.#reject = reject
   })
@@ -87,7 +81,7 @@ export class RunSearch {
    *
    * @throws UserError if refused, or after a minute without an answer unless hole punching is under way
    */
-  async run(mesh: Mesh, stop: AbortSignal): Promise<DiscoveredRun> {
+  async run(mesh: Mesh, stop: AbortSignal): Promise<Genesis> {
     for (const address of this.options.bootstrap) void this.#call(mesh, address, stop)
     const notices = setInterval(() => this.#notice(mesh), noticeMs)
     this.#waitUntil(mesh, patienceMs)
@@ -190,9 +184,9 @@ export class RunSearch {
       this.#failures.set(peer, `it belongs to run ${id}`)
       return
     }
-    const { leader, leaderAddresses, cluster = null } = answer
+    const { leader, leaderAddresses } = answer
     if (leader !== null) mesh.call(leader, leaderAddresses)
-    this.#resolve({ genesis, cluster })
+    this.#resolve(genesis)
   }
 
   #askAgain(mesh: Mesh, peer: PeerId, why: string): void {

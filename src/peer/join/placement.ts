@@ -12,15 +12,9 @@ import { clustersInUse, ungrouped } from '../../protocol/core/ledger/crowd.js'
 import { presentMembers } from '../../protocol/core/ledger/ledger.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
-import type {
-  Newcomer,
-  Placement,
-  PlacementRequest,
-  PlacementSource,
-} from '../../protocol/ports/placement.js'
+import type { Newcomer, Placement, PlacementSource } from '../../protocol/ports/placement.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import type { Reporter } from '../reporter.js'
-import { clusterPeer } from '../runtime/upper/speakers.js'
 import { ownAddresses } from '../setup.js'
 import type { KnownLeader } from './founding.js'
 import { localSubnets, maxAutomaticClusters, placeNewcomer, type Resident } from './grouping.js'
@@ -41,7 +35,6 @@ interface Asking {
 const machineIn = (run: RunId): string => sha256(new TextEncoder().encode(`${run} ${hostname()}`))
 
 const newcomerOf = (run: RunId, name: string, mesh: Mesh): Newcomer => ({
-  kind: 'group',
   name,
   cluster: null,
   addresses: ownAddresses(mesh),
@@ -92,15 +85,8 @@ export function announceCluster(
   void announce({ ...newcomerOf(run, name, mesh), cluster }, mesh, stop)
 }
 
-/** Whether this peer is the one that founds the swarm of its cluster, in a hierarchical run. */
-export async function mayFound(cluster: string, asking: Asking): Promise<boolean> {
-  const { kind } = await askLeader({ kind: 'found', cluster }, ['granted', 'taken'], asking)
-  if (kind === 'granted') void announce({ kind: 'found', cluster, isGranted: true }, asking.mesh, asking.stop)
-  return kind === 'granted'
-}
-
 /** Tells all connected peers of this peer's place, and then whoever leads, until the ledger has it or the run is gone. */
-async function announce(place: PlacementRequest, mesh: Mesh, stop?: AbortSignal): Promise<void> {
+async function announce(place: Newcomer, mesh: Mesh, stop?: AbortSignal): Promise<void> {
   let leader: PeerId | undefined
   for (let unheardMs = 0; unheardMs < maxGatherMs && !stop?.aborted; unheardMs += announceAgainMs) {
     const peers: readonly PeerId[] = leader === undefined ? mesh.peers() : [leader]
@@ -116,7 +102,7 @@ async function announce(place: PlacementRequest, mesh: Mesh, stop?: AbortSignal)
 function firstDecision<Kind extends Placement['kind']>(
   mesh: Mesh,
   peers: readonly PeerId[],
-  request: PlacementRequest,
+  request: Newcomer,
   kinds: readonly Kind[],
 ) {
   const ask = async (peer: PeerId) => {
@@ -131,7 +117,7 @@ function firstDecision<Kind extends Placement['kind']>(
 
 /** Asks all connected peers until one decides. Like an admission, this waits for as long as there is no leader. */
 async function askLeader<Kind extends Placement['kind']>(
-  request: PlacementRequest,
+  request: Newcomer,
   kinds: readonly Kind[],
   { mesh, reporter, stop }: Asking,
 ): Promise<Placement & { readonly kind: Kind }> {
@@ -154,8 +140,8 @@ export interface Answering {
   readonly cluster: string
   /** A founder answers while its engine starts, as nobody else can lead yet. */
   readonly founds: boolean
-  /** The states of this peer's swarms, the upper one first; empty until it has started. */
-  readonly states: () => readonly PeerState[]
+  /** Undefined until this peer's core has started. */
+  readonly state: () => PeerState | undefined
   readonly leader: () => KnownLeader
 }
 
@@ -167,40 +153,30 @@ export function placementAnswers({
   name,
   cluster,
   founds,
-  states,
+  state: current,
   leader,
 }: Answering): PlacementSource {
   const granted = new Map<PeerId, Resident>()
-  const isFlat = genesis.run.hierarchy === undefined
   return (from, request) => {
-    const [state, own] = [states().at(0), states().at(-1)]
-    const hasBegun = founds || (own?.term ?? 0) > 0
-    if (request.kind === 'found' && request.cluster === cluster && hasBegun) return { kind: 'taken' }
-    const ledger = isFlat || state?.setup.isUpper ? state?.lead?.proposed : undefined
+    const state = current()
+    const ledger = state?.lead?.proposed
     const decides = state === undefined ? founds : ledger !== undefined
     const referral = () => ({ kind: 'referral', ...leader() }) as const
-    if (isFlat !== (request.kind === 'group')) return referral()
 
     const connected = new Set(mesh.peers())
     for (const id of granted.keys())
-      if (id === from || !connected.has(id) || (isFlat && ledger?.members.get(id)?.present))
-        granted.delete(id)
+      if (id === from || !connected.has(id) || ledger?.members.get(id)?.present) granted.delete(id)
     const grant = (place: string): Placement => {
-      granted.set(from, { name: from, addresses: [], ...request, id: from, cluster: place })
+      granted.set(from, { ...request, id: from, cluster: place })
       return { kind: 'granted', cluster: place }
     }
-    if (request.cluster !== null && (request.kind === 'group' || request.isGranted)) {
-      if (ledger?.members.get(isFlat ? from : clusterPeer(request.cluster))?.present) return { kind: 'taken' }
+    if (request.cluster !== null) {
+      if (ledger?.members.get(from)?.present) return { kind: 'taken' }
       const answer = grant(request.cluster)
       return decides ? answer : referral()
     }
     const isListening = state?.lead != null && state.term > 1 && state.lead.beats <= listeningBeats
     if (!decides || isListening) return referral()
-    if (request.kind === 'found') {
-      const isClaimed = [...granted.values()].some((one) => one.cluster === request.cluster)
-      if (isClaimed || ledger?.members.get(clusterPeer(request.cluster))) return { kind: 'taken' }
-      return grant(request.cluster)
-    }
     const self = { id: mesh.self, name, cluster, addresses: ownAddresses(mesh), machine: machineIn(run) }
     const members =
       ledger === undefined ? [] : presentMembers(ledger).filter(({ id }) => id !== from && id !== self.id)

@@ -15,18 +15,21 @@ import { placementAnswers } from '../join/placement.js'
 import { keptAddresses } from '../join/previous-ports.js'
 import { linkFor, ticketFor } from '../join/startup-tickets.js'
 import type { PeerDisk } from '../peer-disk.js'
+import type { SwarmPeer } from '../runtime/swarm-peer.js'
 import { ownAddresses } from '../setup.js'
 import { readStatus } from '../status/last-status.js'
 import { dialableMembers, forwarded } from '../status/reachability.js'
-import type { SwarmMemberships } from '../swarm-memberships.js'
+import type { StorableSnapshot } from '../store/snapshot.js'
 import type { ConnectedPeer } from './connect.js'
 
 const LOOK_MS = 1_000
 
+export type RealPeer = SwarmPeer<StorableSnapshot>
+
 export interface EnteredPeer extends ConnectedPeer {
   readonly entered: JoinedRun
   /** The last phase fills this in. Other peers ask about the run before that. */
-  readonly core: { swarms: SwarmMemberships | null }
+  readonly core: { started: RealPeer | null }
 }
 
 export async function enterRun(connected: ConnectedPeer, stop: AbortSignal): Promise<EnteredPeer> {
@@ -41,10 +44,10 @@ export async function enterRun(connected: ConnectedPeer, stop: AbortSignal): Pro
   cleanups.push(async () => entered.dataset.stream?.close())
   disk.isProvisional &&= entered.founds
   stop.throwIfAborted()
-  const peer: EnteredPeer = { ...connected, entered, core: { swarms: null } }
-  const states = () => peer.core.swarms?.states() ?? []
+  const peer: EnteredPeer = { ...connected, entered, core: { started: null } }
+  const state = () => peer.core.started?.driver.state
   mesh.tellPlacement(
-    placementAnswers({ ...entered, mesh, name: options.name, states, leader: () => knownLeader(peer) }),
+    placementAnswers({ ...entered, mesh, name: options.name, state, leader: () => knownLeader(peer) }),
   )
   await introduce(peer, stop)
   for (const contact of contacts) mesh.call(contact.peer, contact.addresses, 'memory')
@@ -52,7 +55,7 @@ export async function enterRun(connected: ConnectedPeer, stop: AbortSignal): Pro
 }
 
 function knownLeader({ mesh, core }: EnteredPeer): KnownLeader {
-  const { leader = null, replica, replicas } = core.swarms?.state ?? {}
+  const { leader = null, replica, replicas } = core.started?.driver.state ?? {}
   if (leader === null) return { leader, leaderAddresses: [] }
   const told = replicas?.find(({ peer }) => peer === leader)?.addresses
   const addresses = leader === mesh.self ? ownAddresses(mesh) : replica?.ledger.members.get(leader)?.addresses
@@ -64,7 +67,7 @@ async function introduce(peer: EnteredPeer, stop: AbortSignal): Promise<void> {
   const { mesh, membership, inbox, cleanups } = peer
   const { run, genesis, effectiveGenesis, cluster } = peer.entered
   const { upnp: asksRouter, link } = peer.options
-  const known = () => ({ ...knownLeader(peer), ...(genesis.run.hierarchy !== undefined && { cluster }) })
+  const known = () => knownLeader(peer)
   membership?.enter(genesis, known)
   mesh.enter(run, cluster, originOf(genesis, sha256))
   // A site has fitted the run's settings to its own dataset.

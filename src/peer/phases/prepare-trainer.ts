@@ -2,6 +2,7 @@
 
 import { programVersion } from '../../base/node/program-version.js'
 import type { DurableState } from '../../protocol/core/state.js'
+import type { WorkerRecord } from '../../protocol/inner/worker-record.js'
 import { isLarge } from '../../protocol/outer/memory.js'
 import type { SiteDataset } from '../../protocol/outer/site-shares.js'
 import type { Trainer } from '../../protocol/ports/trainer.js'
@@ -41,7 +42,6 @@ import { UsageMeter } from '../runtime/usage.js'
 import { type RunFigures, runFigures, type StopRules, trainerSetup, withReplaySetup } from '../setup.js'
 import { stopRules } from '../stop-rules.js'
 import { WorkerFiles } from '../store/worker-files.js'
-import type { SavedRounds } from '../swarm-memberships.js'
 import { beginReplay } from './begin-replay.js'
 import type { EnteredPeer } from './enter-run.js'
 
@@ -72,11 +72,9 @@ export interface PreparedPeer extends PeerWithStores {
   /** The calibrated speed in steps per second; null for a peer that does not train. */
   readonly speed: number | null
   /** The rounds that a resumed worker had saved. */
-  readonly record: SavedRounds | null
+  readonly record: Omit<WorkerRecord, 'inner'> | null
   /** The ledger and the model that a resumed replica had saved. */
   readonly held: DurableState | null
-  /** Whether it has been a replica in the upper swarm of a hierarchical run. */
-  readonly hasUpperLog: boolean
   /** What a site of a federated run declares about its dataset. */
   readonly siteDataset: SiteDataset | undefined
 }
@@ -142,11 +140,10 @@ export async function prepareTrainer(
   if (trains) corpus.replay = offeredReplay(effectiveGenesis, await finishReplay(trainer, stop))
   stop.throwIfAborted()
   const record = options.resume && trains ? await workerFiles.restore(trainer) : null
-  const held = await ownStates.begin(trainer, stop)
-  const hasUpperLog = (await disk.owner(disk.paths.upper)) !== null
+  const held = await ownStates.begin(trainer)
   const siteDataset = isSite && trains ? await describeSiteDataset(peer, evaluation) : undefined
   if (speed !== null) evaluation.delayOpening(1000 / speed)
-  return { ...peer, corpus, trainer, evaluation, speed, record, held, hasUpperLog, siteDataset }
+  return { ...peer, corpus, trainer, evaluation, speed, record, held, siteDataset }
 }
 
 function withStores(peer: EnteredPeer): PeerWithStores {
@@ -162,23 +159,20 @@ function withStores(peer: EnteredPeer): PeerWithStores {
     tokenizer: dataset.tokenizer,
     folder: disk.run.checkpoints,
     progress: () => {
-      const ledger = core.swarms?.state.replica?.ledger
+      const ledger = core.started?.driver.state.replica?.ledger
       return ledger && progressOf(effectiveGenesis, ledger)
     },
   }
   const results = new Results(
     run,
     effectiveGenesis.warmStart !== undefined,
-    () => core.swarms,
+    () => core.started,
     reporter.report,
   )
   const apart = new ApartCheckpointer(run, options.name, warn)
   const ownStates = new ReplicaStates(peer, figures, results.checkpointer.offer)
-  // These close after the engines, which read from their files.
-  cleanups.push(
-    () => ownStates.close(),
-    () => ownStates.closeUpper(),
-  )
+  // They close after the engines, which read from their files.
+  cleanups.push(() => ownStates.close())
   const workerFiles = new WorkerFiles(disk.paths, isLarge(figures.model.layout.size))
   return { ...peer, account, rules, figures, results, apart, ownStates, workerFiles, session: newSession() }
 }
@@ -224,9 +218,9 @@ function reportStart(peer: PeerWithStores, parameters: number): void {
 }
 
 /** A user's loop has validated its own model, which is closest to the newest version. */
-function onValidated({ core: { swarms } }: EnteredPeer, loss: number): void {
-  const version = swarms?.state.replica?.applied
-  if (version !== undefined) swarms?.driver.dispatch({ type: 'validated', version, loss })
+function onValidated({ core: { started } }: EnteredPeer, loss: number): void {
+  const version = started?.driver.state.replica?.applied
+  if (version !== undefined) started?.driver.dispatch({ type: 'validated', version, loss })
 }
 
 /**

@@ -11,9 +11,9 @@ import type { RunningPeer } from './start-core.js'
 
 /** Runs until the run ends or the peer is asked to stop. @throws UserError if this peer cannot continue */
 export async function runToEnd(peer: RunningPeer, stop: AbortSignal): Promise<PeerOutcome> {
-  const { swarms, trainer, evaluation, account, ownStates, results, monitor, ends, broken, fail } = peer
-  const { driver } = swarms
-  const requestStop = () => swarms.requestStop(stop.reason === allStop)
+  const { started, trainer, evaluation, account, ownStates, results, monitor, ends, broken, fail } = peer
+  const { driver } = started
+  const requestStop = () => driver.dispatch({ type: 'stop-requested', together: stop.reason === allStop })
   if (stop.aborted) requestStop()
   stop.addEventListener('abort', requestStop)
   const loop = trainer instanceof LoopTrainer ? trainer : null
@@ -21,23 +21,22 @@ export async function runToEnd(peer: RunningPeer, stop: AbortSignal): Promise<Pe
   let hasLoopEnded = false
   const leave = () => {
     hasLoopEnded = true
-    swarms.requestStop(false, 'its loop has ended')
+    driver.dispatch({ type: 'stop-requested', together: false, reason: 'its loop has ended' })
   }
   loop?.ended.then(leave, fail)
   try {
     const ending = await Promise.race([driver.ended, broken])
     account.finish()
     await ownStates.save(driver.state)
-    const upper = await Promise.race([swarms.upper?.ended() ?? null, broken])
     await saveWork(peer, ending.outcome === 'finished')
     if (ending.outcome === 'finished' && peer.options.role !== 'holder')
       await unlessStopped(
-        results.writeSample(evaluation, upper ?? driver.state, () => startingModel(peer)),
+        results.writeSample(evaluation, driver.state, () => startingModel(peer)),
         stop,
       )
     if (driver.state.finishing !== null && !stop.aborted) await shareEnd(peer, stop)
     peer.reporter.report(account.report(peer.mesh.traffic()))
-    const outcome = ends.deserted ?? outcomeOf(ending, swarms.failure)
+    const outcome = ends.deserted ?? outcomeOf(ending, started.rounds.failure)
     const isOver = outcome.kind === 'finished'
     if (!isOver && !ends.isRunStopped) monitor.warnings.noticeIfNeeded()
     // Ctrl-C ends the user's program, as it would without skein.
@@ -89,9 +88,9 @@ async function finishLoop(
   isOver: boolean,
   stop: AbortSignal,
 ): Promise<void> {
-  const { monitor, swarms, results } = peer
+  const { monitor, started, results } = peer
   void monitor.close()
-  const isBehind = lacksNewestModel(swarms.driver.state)
+  const isBehind = lacksNewestModel(started.driver.state)
   if (isBehind)
     peer.reporter.warn(
       "Your program keeps its own parameters, as the run's newest version did not arrive in time.\nFor that one, give skein.load a checkpoint of the leader.",

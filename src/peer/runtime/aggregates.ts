@@ -12,6 +12,7 @@ import { sliceOf, type WritableVector } from '../../base/vectors.js'
 import type { EffectOf, ReadyPart } from '../../protocol/core/events.js'
 import type { Verdict } from '../../protocol/core/ledger/entries.js'
 import type { Manifest, Part } from '../../protocol/core/ledger/manifest.js'
+import type { Mesh } from '../../protocol/ports/mesh.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { codecNamed } from '../../protocol/vectors/codec.js'
 import { cosine, Sketcher } from '../../protocol/vectors/sketch.js'
@@ -20,12 +21,11 @@ import { decodeLazily } from './contents.js'
 import type { Dispatch } from './driver.js'
 import { formatProblem, type PayloadFormat, payloadProblem } from './payload-check.js'
 import { reasonOf } from './reason.js'
-import type { SwarmMesh } from './swarm-mesh.js'
 import type { Work } from './work.js'
 import type { World } from './world.js'
 
 export interface AggregateParts {
-  readonly mesh: Pick<SwarmMesh, 'fetch'>
+  readonly mesh: Pick<Mesh, 'fetch'>
   readonly format: PayloadFormat
   readonly compression: RunConfig['compression']
   readonly rounds: Pick<Work, 'payload' | 'coding'>

@@ -2,11 +2,11 @@
 
 import type { PeerId } from '../../base/ids.js'
 import type { EffectOf } from '../../protocol/core/events.js'
+import type { Mesh } from '../../protocol/ports/mesh.js'
 import { maxFillerBytes } from '../../protocol/ports/mesh.js'
 import { RoundAborted } from '../../protocol/ports/trainer.js'
 import type { Dispatch } from './driver.js'
 import { reasonOf } from './reason.js'
-import type { SwarmMesh } from './swarm-mesh.js'
 import type { Work } from './work.js'
 import type { World } from './world.js'
 
@@ -17,7 +17,7 @@ const maxSteps = 16
 const firstShare = 1 / 64
 
 interface BenchmarkParts {
-  readonly mesh: Pick<SwarmMesh, 'fetch'>
+  readonly mesh: Pick<Mesh, 'fetch'>
   readonly rounds: Pick<Work, 'trial'>
   readonly world: Pick<World, 'now'>
   readonly warn: (message: string) => void

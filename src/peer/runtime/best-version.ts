@@ -12,12 +12,11 @@ import type { Candidate } from '../../protocol/core/ledger/best.js'
 import { awaitsLoss } from '../../protocol/core/needed-versions.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import { isValidator } from '../../protocol/core/validation/measuring.js'
-import type { BulkContent } from '../../protocol/ports/mesh.js'
+import type { BulkContent, Mesh } from '../../protocol/ports/mesh.js'
 import { decodeLazily, release } from './contents.js'
 import type { Dispatch } from './driver.js'
 import { vectorBytes } from './payload-check.js'
 import { reasonOf } from './reason.js'
-import type { SwarmMesh } from './swarm-mesh.js'
 
 /** The storage in which a peer keeps the best version. */
 export interface BestStore {
@@ -41,7 +40,7 @@ export interface BestParts {
    * holds for a version may be an approximation.
    */
   readonly digestOf?: (theta: Vector) => Promise<Hash>
-  readonly mesh: Pick<SwarmMesh, 'fetch'>
+  readonly mesh: Pick<Mesh, 'fetch'>
   readonly parameters: number
   readonly warn: (message: string) => void
   readonly dispatch: Dispatch

@@ -7,11 +7,11 @@
 import type { Hash, PeerId } from '../../base/ids.js'
 import type { NewEvent } from '../../protocol/core/events.js'
 import type { Manifest } from '../../protocol/core/messages.js'
+import type { Mesh } from '../../protocol/ports/mesh.js'
 import { Sketcher } from '../../protocol/vectors/sketch.js'
 import type { Dispatch } from './driver.js'
 import { formatProblem, maxPayloadBytes, type PayloadFormat, payloadProblem } from './payload-check.js'
 import { reasonOf } from './reason.js'
-import type { SwarmMesh } from './swarm-mesh.js'
 import type { World } from './world.js'
 
 /** The limits of the in-memory cache. The newest payload is never evicted, and replicas have older ones on disk. */
@@ -38,7 +38,7 @@ export class Contributions {
   readonly #waiters = new Map<Hash, (() => void)[]>()
 
   constructor(
-    private readonly mesh: Pick<SwarmMesh, 'arriving' | 'fetch'>,
+    private readonly mesh: Pick<Mesh, 'arriving' | 'fetch'>,
     private readonly format: PayloadFormat,
     private readonly disk: DurablePayloads,
     private readonly dispatch: Dispatch,
@@ -119,12 +119,6 @@ export class Contributions {
     } catch (error) {
       return this.dispatch({ type: 'payload-failed', payload, reason: reasonOf(error) })
     }
-    return this.#storeAndReport(payload, bytes, { type: 'payload-held', payload })
-  }
-
-  /** Stores a payload that this peer itself made from the outer state. It is durable once this resolves. */
-  storeOwn(payload: Hash, bytes: Uint8Array): Promise<void> {
-    this.#cache(payload, bytes)
     return this.#storeAndReport(payload, bytes, { type: 'payload-held', payload })
   }
 

@@ -10,6 +10,7 @@ import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import type { FinalStats, Manifest, Message } from '../../protocol/core/messages.js'
 import type { Report } from '../../protocol/core/reports.js'
 import type { ExactMatch } from '../../protocol/inner/exact-match.js'
+import type { Mesh } from '../../protocol/ports/mesh.js'
 import { type BulkContent, type BulkName, NoSubscribers } from '../../protocol/ports/mesh.js'
 import type { Evaluation } from '../../protocol/ports/trainer.js'
 import type { Revocation } from '../../protocol/wire/fields.js'
@@ -24,7 +25,6 @@ import type { ModelFetches } from './model-fetches.js'
 import type { Probes } from './probes.js'
 import { reasonOf } from './reason.js'
 import type { ReplicaDuties } from './replica-duties.js'
-import type { SwarmMesh } from './swarm-mesh.js'
 import type { Work } from './work.js'
 
 /** The parameter vectors (theta) that a peer holds. */
@@ -38,8 +38,23 @@ export interface ServedThetas {
   thetaBytes(version: Version): Promise<Uint8Array | BulkContent | undefined>
 }
 
+/** What the runtime uses of the network. */
+export type PeerMesh = Pick<
+  Mesh,
+  | 'self'
+  | 'call'
+  | 'send'
+  | 'subscribe'
+  | 'unsubscribe'
+  | 'publish'
+  | 'publishContribution'
+  | 'arriving'
+  | 'fetch'
+  | 'fetchLarge'
+>
+
 export interface ExecutorParts {
-  readonly mesh: Omit<SwarmMesh, 'traffic'>
+  readonly mesh: PeerMesh
   readonly states: ServedThetas
   readonly contributions: Contributions
   readonly rounds: Work
@@ -141,8 +156,6 @@ export class Executor {
         return this.parts.benchmarks.timeSteps(effect)
       case 'time-download':
         return this.parts.benchmarks.timeDownload(effect)
-      case 'make-report':
-        return duties.makeReport(effect)
       case 'aggregate':
         return this.parts.aggregates.make(effect)
       case 'publish-contribution':

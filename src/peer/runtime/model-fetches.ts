@@ -8,7 +8,7 @@ import type { Hash, PeerId, Version } from '../../base/ids.js'
 import { type Vector, whileKept } from '../../base/vectors.js'
 import type { EffectOf } from '../../protocol/core/events.js'
 import type { Broadcast, Delta } from '../../protocol/core/ledger/broadcast.js'
-import type { BulkContent, Fetched } from '../../protocol/ports/mesh.js'
+import type { BulkContent, Fetched, Mesh } from '../../protocol/ports/mesh.js'
 import { type CodecName, codecNamed } from '../../protocol/vectors/codec.js'
 import { applyDeltas, type BroadcastTools } from './broadcasts.js'
 import { ContentCache } from './content-cache.js'
@@ -17,7 +17,6 @@ import type { Dispatch } from './driver.js'
 import { vectorBytes } from './payload-check.js'
 import { reasonOf } from './reason.js'
 import type { DeltaBase } from './replica-duties.js'
-import type { SwarmMesh } from './swarm-mesh.js'
 
 /** The parameter vectors (theta) that a peer holds, with or without the rest of the outer state. */
 export interface FetchedThetas {
@@ -34,7 +33,7 @@ export interface FetchedThetas {
 }
 
 export interface FetchParts extends BroadcastTools {
-  readonly mesh: Pick<SwarmMesh, 'fetchLarge'>
+  readonly mesh: Pick<Mesh, 'fetchLarge'>
   readonly states: FetchedThetas & {
     theta(version: Version): Promise<Vector | undefined>
     thetaBytes(version: Version): Promise<Uint8Array | BulkContent | undefined>
@@ -44,8 +43,6 @@ export interface FetchParts extends BroadcastTools {
   readonly parameters: number
   /** The number of fragments in which contributions are sent; 1 if everything is sent at once. */
   readonly fragments: number
-  /** Fetches a version of the run's model from the upper swarm; null if this swarm has it. */
-  readonly upperModel: ((effect: EffectOf<'fetch-model'>) => Promise<void>) | null
   readonly dispatch: Dispatch
 }
 
@@ -76,9 +73,8 @@ export class ModelFetches {
 
   fetchModel(effect: EffectOf<'fetch-model'>): void {
     const { version } = effect
-    const { upperModel, dispatch } = this.parts
-    const got = upperModel === null ? this.#ensureHeld(effect) : upperModel(effect)
-    got.then(
+    const { dispatch } = this.parts
+    this.#ensureHeld(effect).then(
       () => dispatch({ type: 'model-ready', version }),
       (error) => dispatch({ type: 'model-failed', version, reason: reasonOf(error) }),
     )

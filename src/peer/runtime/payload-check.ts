@@ -47,8 +47,8 @@ export const vectorBytes = ({ parameters }: Pick<PayloadFormat, 'parameters'>): 
   parameters * Float32Array.BYTES_PER_ELEMENT
 
 /**
- * Returns the size limit for a run's payloads. It allows for a whole vector in fp32, which is the payload when a cluster
- * merges a version of the upper swarm, or a worker merges what it trained without a leader.
+ * Returns the size limit for a run's payloads. It allows for a whole vector in fp32, which is the payload when a worker
+ * merges what it trained without a leader.
  */
 export const maxPayloadBytes = ({ parameters, codecs }: PayloadFormat): number =>
   Math.max(

@@ -1,28 +1,17 @@
-// Carries out a replica's effects on its log, payloads, outer state and snapshots.
-//
-// Two rules keep the core's view correct. First, a write is reported to the core, and messages that depend on it are
-// sent, only once it is durable. Second, installing a snapshot replaces the outer state, so the results of outer steps
-// and saves that began earlier are discarded.
-//
-// A failed write to the log stops the peer. A failed outer step or download is reported to the core unless the error is
-// fatal, and a snapshot that cannot be saved only causes a warning.
-import type { CodecName } from '../../base/codec-names.js'
 import type { Hash, Index, PeerId, Version } from '../../base/ids.js'
 import { heartbeatMs, silenceMs } from '../../protocol/core/deadlines.js'
 import type { EffectOf, HardState } from '../../protocol/core/events.js'
-import { type Entry, type OuterBody, payloadsOf } from '../../protocol/core/ledger/entries.js'
+import type { ApplyEntry, Entry } from '../../protocol/core/ledger/entries.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import type { LogPoint, Message } from '../../protocol/core/messages.js'
 import type { NeededVersions } from '../../protocol/core/needed-versions.js'
 import type { Report } from '../../protocol/core/reports.js'
 import { type StateDigests, VersionBroken } from '../../protocol/outer/snapshot.js'
-import type { BulkContent, BulkName, Fetched, FetchOptions } from '../../protocol/ports/mesh.js'
-import type { ChunkLayout } from '../../protocol/wire/chunks.js'
+import type { BulkContent, BulkName, Fetched, FetchOptions, Mesh } from '../../protocol/ports/mesh.js'
 import type { Contributions } from './contributions.js'
 import type { Dispatch } from './driver.js'
 import { vectorBytes } from './payload-check.js'
 import { reasonOf } from './reason.js'
-import type { SwarmMesh } from './swarm-mesh.js'
 import type { World } from './world.js'
 
 /** The durable Raft log: the ledger's entries and the peer's votes. Writes become durable in the order of the calls. */
@@ -44,14 +33,6 @@ export interface DurableSnapshots<Whole> {
   clear(): Promise<void>
 }
 
-/** An encoded report, which is a cluster's contribution to the upper swarm. */
-export interface CodedReport {
-  readonly payload: Uint8Array
-  readonly chunkLayout: ChunkLayout
-  /** Euclidean norm of the decoded values. */
-  readonly norm: number
-}
-
 /** The recent versions of the outer state, and the operations that create new versions. */
 export interface LatestStates<Whole> {
   /** Whether snapshots are served to other peers from disk. */
@@ -60,12 +41,9 @@ export interface LatestStates<Whole> {
    * Takes the outer step of a committed entry.
    *
    * @param ledger the ledger state after the entry
-   * @param payloads the payloads that the entry refers to
    * @throws VersionBroken if the step results in values that are not finite
    */
-  next(entry: OuterBody, ledger: LedgerState, payloads: readonly Uint8Array[]): Promise<StateDigests>
-  /** Encodes the cluster's progress up to the newest version that it has not yet reported to the upper swarm. */
-  report(codec: CodecName): Promise<CodedReport>
+  apply(entry: ApplyEntry, ledger: LedgerState, payload: Uint8Array): Promise<StateDigests>
   /** Returns a version's snapshot, or undefined if the version is no longer held. */
   snapshot(version: Version): Promise<Whole | undefined>
   /** Prevents the files of a version from being deleted until the returned function is called. */
@@ -102,7 +80,7 @@ export async function withSnapshot<Whole, Result>(
 export type DeltaBase = (name: BulkName) => Promise<Pick<FetchOptions, 'deltaBase'>>
 
 export interface ReplicaParts<Whole> {
-  readonly mesh: Pick<SwarmMesh, 'fetchLarge'>
+  readonly mesh: Pick<Mesh, 'fetchLarge'>
   readonly world: Pick<World, 'later'>
   readonly log: DurableEntries
   readonly snapshots: DurableSnapshots<Whole>
@@ -204,22 +182,9 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
   /** Takes an outer step. Returns null if a snapshot has meanwhile replaced the state that it would start from. */
   async #apply({ entry, ledger, donors }: EffectOf<'apply-outer'>, installs: number) {
     const { contributions, states } = this.parts
-    const payloads = await Promise.all(payloadsOf(entry).map((name) => contributions.payload(name, donors)))
+    const payload = await contributions.payload(entry.payload, donors)
     await this.#installing
-    return installs === this.#installs ? states.next(entry, ledger, payloads) : null
-  }
-
-  /** Encodes the cluster's progress as a contribution to the upper swarm, and stores it before telling the core. */
-  makeReport({ round, codec, speed, loss }: EffectOf<'make-report'>): void {
-    const { states, contributions, dispatch } = this.parts
-    const make = async () => {
-      const { payload, chunkLayout, norm } = await states.report(codec)
-      const { id: assignment, base, steps } = round
-      const manifest = { assignment, base, steps, codec, norm, speed, loss, ...chunkLayout }
-      await contributions.storeOwn(manifest.payload, payload)
-      dispatch({ type: 'report-made', manifest })
-    }
-    make().catch((error) => dispatch({ type: 'report-failed', round: round.id, reason: reasonOf(error) }))
+    return installs === this.#installs ? states.apply(entry, ledger, payload) : null
   }
 
   saveSnapshot({ version, ledger }: EffectOf<'save-snapshot'>): void {

@@ -1,4 +1,4 @@
-// Assembles a peer's membership of one swarm: the driver with its core, and the components that carry out its effects.
+// Assembles a peer: the driver with its core, and the components that carry out its effects.
 // Real peers and simulations both use this class, and supply their own network, storage and trainer.
 
 import type { Version } from '../../base/ids.js'
@@ -8,6 +8,7 @@ import type { Report } from '../../protocol/core/reports.js'
 import type { PeerSetup, PeerState } from '../../protocol/core/state.js'
 import { fragmentCount } from '../../protocol/outer/fragments.js'
 import { isWatched } from '../../protocol/outer/harm.js'
+import type { RunHandlers } from '../../protocol/ports/mesh.js'
 import { downlinkOf } from '../../protocol/swarmfile/downlink.js'
 import { codecsOf } from '../../protocol/vectors/codec.js'
 import { Aggregates } from './aggregates.js'
@@ -18,7 +19,7 @@ import { type AllocateContent, allocateInMemory, digestOf } from './contents.js'
 import { Contributions, type DurablePayloads } from './contributions.js'
 import { type Dispatch, Driver, type DriverObserver, type OutwardEffect } from './driver.js'
 import { Executor, type ExecutorParts, type ServedThetas } from './executor.js'
-import { type FetchedThetas, type FetchParts, ModelFetches } from './model-fetches.js'
+import { type FetchedThetas, ModelFetches } from './model-fetches.js'
 import { Probes } from './probes.js'
 import {
   type DeltaBase,
@@ -27,7 +28,7 @@ import {
   type LatestStates,
   ReplicaDuties,
 } from './replica-duties.js'
-import type { SwarmMesh } from './swarm-mesh.js'
+import type { Rounds } from './rounds.js'
 import type { World } from './world.js'
 
 /** A replica's durable storage, and the outer states that are computed from it. */
@@ -43,15 +44,14 @@ export interface SwarmPeerParts<Whole>
     Pick<ExecutorParts, 'evaluate' | 'initialModel' | 'checkpoint' | 'conclude' | 'corpus' | 'shutOut'> {
   readonly setup: PeerSetup
   readonly world: World
-  readonly mesh: Omit<SwarmMesh, 'traffic'>
+  readonly mesh: ExecutorParts['mesh']
   readonly deltaBase: DeltaBase
   /** Allocates the buffer for a broadcast or a delta. By default, buffers are in memory. */
   readonly newRoom?: AllocateContent
   /** The storage for the best version. It is absent if this peer keeps no checkpoints. */
   readonly bestStore?: BestStore
   /** Creates the components that carry out the peer's rounds. */
-  readonly work: (dispatch: Dispatch) => Pick<ExecutorParts, 'rounds' | 'apart'>
-  readonly upperModel: FetchParts['upperModel']
+  readonly work: (dispatch: Dispatch) => { readonly rounds: Rounds } & Pick<ExecutorParts, 'apart'>
   readonly report: (report: Report) => void
   /** Called before each effect is carried out. */
   readonly beforeEffect: (effect: OutwardEffect, state: PeerState) => void
@@ -68,6 +68,7 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
   readonly driver: Driver
   readonly contributions: Contributions
   readonly best: BestVersion
+  readonly rounds: Rounds
   readonly #executor: Executor
 
   constructor(parts: SwarmPeerParts<Whole>) {
@@ -79,7 +80,7 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
       fragments: fragmentCount(run),
       codecs: codecsOf(run.compression),
       merges: run.apart === 'train',
-      isWatched: isWatched(run, parameters, setup.isUpper),
+      isWatched: isWatched(run, parameters),
     }
     const contributions = new Contributions(mesh, format, payloads, dispatch, fail, world)
     const duties = new ReplicaDuties({
@@ -100,10 +101,10 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
       send: (to, message) => this.#executor.send(to, message),
     })
     const { fragments } = format
-    const { upperModel, evaluate, initialModel, checkpoint, conclude, corpus, shutOut } = parts
+    const { evaluate, initialModel, checkpoint, conclude, corpus, shutOut } = parts
     const codecs = codecsOf({ ...run.compression, codec: 'auto' })
     const tools = { codecs, newRoom: parts.newRoom ?? allocateInMemory, world, dispatch }
-    const fetches = new ModelFetches({ ...tools, mesh, states, deltaBase, parameters, fragments, upperModel })
+    const fetches = new ModelFetches({ ...tools, mesh, states, deltaBase, parameters, fragments })
     const theta = (version: Version) => states.theta(version)
     const warn = (message: string) => report({ type: 'warning', message })
     const broadcasts = new Broadcasts({ ...tools, theta })
@@ -117,6 +118,7 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
       warn,
     })
     const work = parts.work(dispatch)
+    this.rounds = work.rounds
     this.#executor = new Executor({
       aggregates: new Aggregates({
         mesh,
@@ -146,6 +148,19 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
       if (after.ended) fetches.clear()
     }
     this.driver = new Driver(setup, carryOut, world, { ...parts.observer, stepped })
+  }
+
+  /** Passes what arrives from the network to the core. */
+  readonly handlers: RunHandlers = {
+    message: (from, message) => this.driver.dispatch({ type: 'message', from, message }),
+    fits: (manifest) => this.contributions.hasValidFormat(manifest),
+    contribution: (from, manifest, payload) => void this.contributions.arrived(from, manifest, payload),
+    incomplete: (from, manifest) => {
+      this.contributions.missed(manifest.payload)
+      this.driver.dispatch({ type: 'contribution-incomplete', from, manifest })
+    },
+    connected: (peer) => this.driver.dispatch({ type: 'connected', peer }),
+    disconnected: (peer) => this.driver.dispatch({ type: 'disconnected', peer }),
   }
 
   /** Returns what another peer has asked for, or null if this peer does not have it. */

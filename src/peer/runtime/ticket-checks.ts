@@ -1,7 +1,7 @@
 // Gets the verdict on a ticket: from this peer's ledger if that settles it, and otherwise from the leader.
 //
 // Signatures cannot show that a ticket is still good, and a member may lag. So any member can refuse a ticket, but only
-// the leader can confirm one. In a hierarchical run that is the upper leader, so that uses count across clusters.
+// the leader can confirm one.
 
 import type { PeerId } from '../../base/ids.js'
 import { heartbeatMs } from '../../protocol/core/deadlines.js'
@@ -34,8 +34,8 @@ export interface TicketRequest {
 }
 
 export class TicketChecks {
-  /** The cores of this peer's swarms, the upper one first; none while the peer starts. */
-  cores: () => readonly Core[] = () => []
+  /** Null while the peer starts. */
+  core: Core | null = null
   /** The ledger that this peer starts with, from its disk or from the previous stage. */
   stored: Roster | null = null
   /** The replicas that it remembers from its last start. */
@@ -47,17 +47,12 @@ export class TicketChecks {
 
   constructor(private readonly world: Pick<World, 'now' | 'later'>) {}
 
-  /** Returns what this peer's committed ledgers hold against a machine. */
+  /** Returns what this peer's committed ledger holds against a machine. */
   problem(applicant: Applicant): TicketProblem | null {
-    const ledgers = this.cores().flatMap(({ state }) => state.replica?.ledger ?? [])
-    const rosters = ledgers.length === 0 && this.stored !== null ? [this.stored] : ledgers
-    const problems = rosters.map((one) =>
-      ticketProblem(
-        applicant.showsTicket ? { ...one, revoked: { ...one.revoked, ...this.pending } } : one,
-        applicant,
-      ),
-    )
-    return problems.find((problem) => problem !== null) ?? null
+    const roster = this.core?.state.replica?.ledger ?? this.stored
+    if (roster === null) return null
+    const revoked = applicant.showsTicket ? { ...roster.revoked, ...this.pending } : roster.revoked
+    return ticketProblem({ ...roster, revoked }, applicant)
   }
 
   /**
@@ -65,27 +60,23 @@ export class TicketChecks {
    * sign its certificate, and there may be no leader without its vote.
    */
   isMember(applicant: Applicant): boolean {
-    const states = this.cores().map(({ state }) => state)
-    const logs = states.flatMap(({ replica }) => (replica === null ? [] : [ledgerWithUncommitted(replica)]))
-    const roster = [...logs, this.stored].find((one) => one?.members.has(applicant.id))
+    const { replica, replicas = [] } = this.core?.state ?? {}
+    const roster = [replica && ledgerWithUncommitted(replica), this.stored].find((one) =>
+      one?.members.has(applicant.id),
+    )
     if (roster) return !needsUse(roster, applicant)
-    const replicas = states.flatMap((state) => state.replicas.map(({ peer }) => peer))
-    return [...replicas, ...this.contacts].includes(applicant.id)
+    return replicas.some(({ peer }) => peer === applicant.id) || this.contacts.includes(applicant.id)
   }
 
   async check({ applicant, isVisit, candidates, ask }: TicketRequest): Promise<TicketVerdict> {
     const problem = this.problem(applicant)
     if (problem !== null) return problem
-    const cores = this.cores()
-    const top = cores.find(({ state: { setup } }) => setup.isUpper || setup.run.hierarchy === undefined)
+    const { core } = this
     // Before the first entry, the founder knows all there is. So the others prepare their engines while it does.
-    const isFounding = this.hasFounded && (top === undefined || top.state.replica?.ledger.index === 0)
+    const isFounding = this.hasFounded && (core === null || core.state.replica?.ledger.index === 0)
     if (isFounding && (isVisit || applicant.through?.limits?.uses === undefined)) return 'confirmed'
-    if (top?.state.lead) return this.#decide(top, applicant, isVisit)
-    const leader = cores
-      .map(({ state }) => state.leader)
-      .find((one) => one !== null && candidates.includes(one))
-    const next = leader ?? candidates.at(0)
+    if (core?.state.lead) return this.#decide(core, applicant, isVisit)
+    const next = candidates.find((one) => one === core?.state.leader) ?? candidates.at(0)
     if (next === undefined) return 'unconfirmed'
     return new Promise((resolve) => {
       const giveUp = () => resolve('unconfirmed')

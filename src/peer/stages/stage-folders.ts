@@ -13,7 +13,7 @@ import { entryCodec } from '../durable-log.js'
 import { loadGenesis, saveGenesis } from '../join/founding.js'
 import { lockPeer, waitForLock } from '../store/folder-lock.js'
 import { ReplicaLog } from '../store/replica-log.js'
-import { OF_WHOLE_RUN, type PeerPaths, peerPaths, type ReplicaPaths, runPaths } from '../store/run-paths.js'
+import { OF_WHOLE_RUN, type PeerPaths, peerPaths, runPaths } from '../store/run-paths.js'
 import { loadSnapshot } from '../store/snapshot.js'
 import { storeError } from '../store/store-error.js'
 import { listVersions } from '../store/versioned-files.js'
@@ -177,7 +177,7 @@ export async function archivedLedger(stage: string, peer: PeerId): Promise<Ledge
 }
 
 /** The ledger of a stopped replica, with all entries in its log; null if it has none. */
-export async function storedLedger({ journal, snapshots }: ReplicaPaths): Promise<LedgerState | null> {
+export async function storedLedger({ journal, snapshots }: PeerPaths): Promise<LedgerState | null> {
   const ledger = (await loadSnapshot(snapshots))?.snapshot.ledger
   if (ledger === undefined) return null
   const { log, held } = await ReplicaLog.open(journal, entryCodec)

@@ -4,7 +4,7 @@ import { inSlices } from '../../base/slices.js'
 import { copyOf, isHandle, sliceOf, type Vector } from '../../base/vectors.js'
 import { isLarge } from '../../protocol/outer/memory.js'
 import { realWorld } from '../real-world.js'
-import type { ReplicaPaths } from '../store/run-paths.js'
+import type { PeerPaths } from '../store/run-paths.js'
 import type { SnapshotOf } from '../store/snapshot.js'
 import type { VectorFiles } from '../store/vector-files.js'
 import type { StateIndexes, TransferableState, TransferableVector } from './outer-calls.js'
@@ -19,7 +19,7 @@ export interface LargeState {
 }
 
 /** Where a large state is kept on disk; null if the state is held in memory. */
-export const largeState = ({ vectors }: ReplicaPaths, parameters: number): LargeState | null =>
+export const largeState = ({ vectors }: PeerPaths, parameters: number): LargeState | null =>
   isLarge(parameters) ? { path: vectors, parameters } : null
 
 const copied = (values: Vector): Promise<TransferableVector> =>

@@ -83,14 +83,4 @@ export interface StepRequest {
   readonly spare: TransferableVector | null
 }
 
-/** A merge with the theta of an upper swarm. */
-export interface MergeRequest {
-  readonly version: Version
-  readonly upper: TransferableVector
-  /** What was reported and has been applied there since the last merge; null if nothing was. */
-  readonly sent: CodedPayload | null
-  /** Whether to discard what was moved but not reported. */
-  readonly afresh: boolean
-}
-
 export const notHeld = (version: Version): Error => new Error(`this peer does not have version ${version}`)

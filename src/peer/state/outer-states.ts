@@ -1,41 +1,32 @@
 // The versions that a replica holds. A separate thread takes the outer step of each applied contribution and
 // returns the resulting theta.
 
-import type { CodecName } from '../../base/codec-names.js'
 import type { Hash, Version } from '../../base/ids.js'
 import { copiedBytes, copyToParts, joined, vectorOf } from '../../base/node/copying.js'
 import { SerialQueue } from '../../base/serial-queue.js'
 import { isHandle, keep, type Vector, wholeOf } from '../../base/vectors.js'
-import type { ApplyEntry, OuterBody } from '../../protocol/core/ledger/entries.js'
+import type { ApplyEntry } from '../../protocol/core/ledger/entries.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import type { NeededVersions } from '../../protocol/core/needed-versions.js'
 import { basesOf } from '../../protocol/outer/delay-compensation.js'
 import { fragmentCount } from '../../protocol/outer/fragments.js'
-import { mergedSlot } from '../../protocol/outer/merge.js'
 import type { Snapshot, StateDigests } from '../../protocol/outer/snapshot.js'
 import type { BulkContent, Fetched } from '../../protocol/ports/mesh.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
 import type { ServedThetas } from '../runtime/executor.js'
 import type { FetchedThetas } from '../runtime/model-fetches.js'
-import type { CodedReport, LatestStates } from '../runtime/replica-duties.js'
+import type { LatestStates } from '../runtime/replica-duties.js'
 import { contentOf } from '../store/safetensors.js'
 import { fetchedSnapshot, type SnapshotOf, type StorableSnapshot, snapshotPieces } from '../store/snapshot.js'
 import { VectorFiles } from '../store/vector-files.js'
 import type { HeldThetas } from './held-thetas.js'
 import { type Held, HeldVersions } from './held-versions.js'
 import { type LargeState, transferable, writeState } from './installing.js'
-import {
-  type CodedPayload,
-  type MergeRequest,
-  type NewVersion,
-  notHeld,
-  type OuterSetup,
-} from './outer-calls.js'
+import { type CodedPayload, type NewVersion, notHeld, type OuterSetup } from './outer-calls.js'
 import { type OuterThread, outerWorker, startOuterThread } from './outer-thread.js'
 
 /**
- * Called with each version of the model once it is held. In a cluster's swarm these are the versions merged
- * from the upper swarm.
+ * Called with each version of the model once it is held.
  *
  * @param theta undefined once it is no longer held
  * @param isExact false for a broadcast
@@ -74,11 +65,9 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
 
   /** Creates the state of a new run. */
   found(theta: Float32Array, ledger: LedgerState): Promise<StateDigests> {
-    const slots: Snapshot['outer']['slots'] =
-      this.setup.hierarchy === undefined ? {} : { [mergedSlot]: theta }
     return this.#turns.take(() =>
       this.#install(
-        { theta, slots, phases: new Array<number>(fragmentCount(this.setup)).fill(0) },
+        { theta, slots: {}, phases: new Array<number>(fragmentCount(this.setup)).fill(0) },
         ledger,
         null,
       ),
@@ -111,12 +100,6 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
     })
   }
 
-  next(entry: OuterBody, ledger: LedgerState, [payload, sent]: readonly Uint8Array[]): Promise<StateDigests> {
-    if (entry.kind === 'apply') return this.apply(entry, ledger, payload)
-    const coded = entry.sent === null ? null : { codec: entry.sent.codec, bytes: sent }
-    return this.merge(ledger, payload, { sent: coded, afresh: entry.afresh })
-  }
-
   /**
    * Takes the outer step of a committed entry.
    *
@@ -147,36 +130,6 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
       await this.#spareKept()
       return this.#hold(await this.#running().call('apply', [params], transfer), ledger)
     })
-  }
-
-  /**
-   * Merges the theta of an upper swarm.
-   *
-   * @param ledger the state after the entry
-   * @param upper the bytes of that theta, in fp32
-   * @throws like `apply`
-   */
-  merge(
-    ledger: LedgerState,
-    upper: Uint8Array,
-    rest: Pick<MergeRequest, 'sent' | 'afresh'>,
-  ): Promise<StateDigests> {
-    return this.#turns.take(async () => {
-      const { version } = ledger
-      if (this.#held.newest !== version - 1) throw notHeld(version - 1)
-      const params = { version, upper: await vectorOf(upper), ...rest }
-      const transfer = [params.upper.buffer]
-      await this.#spareKept()
-      const made = await this.#running().call('merge', [params], transfer)
-      if (ledger.parent !== null)
-        this.onHeld(ledger.parent.version, async () => new Float32Array(upper.slice().buffer))
-      return this.#hold(made, ledger)
-    })
-  }
-
-  /** Encodes what a cluster has moved up to the newest version and not reported yet. */
-  report(codec: CodecName): Promise<CodedReport> {
-    return this.#turns.take(() => this.#running().call('report', [codec]))
   }
 
   /** Adds a fetched theta without the rest of the outer state, as on a peer that is only a worker. */
@@ -344,6 +297,6 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
   }
 
   #announce(version: Version, isExact = true): void {
-    if (this.setup.hierarchy === undefined) this.onHeld(version, () => this.theta(version), isExact)
+    this.onHeld(version, () => this.theta(version), isExact)
   }
 }

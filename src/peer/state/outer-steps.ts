@@ -11,16 +11,13 @@ import {
 } from '../../protocol/outer/delay-compensation.js'
 import { fragmentCount, withPhase } from '../../protocol/outer/fragments.js'
 import { statesKept } from '../../protocol/outer/memory.js'
-import { mergedSlot } from '../../protocol/outer/merge.js'
 import { type OuterOptimizer, optimizerFor, optimizerIn } from '../../protocol/outer/optimizer.js'
 import { checkFinite, type OuterRules, optionsAt, type StateDigests } from '../../protocol/outer/snapshot.js'
 import { checkLength } from '../../protocol/vectors/blocks.js'
 import { type Codec, type CodecName, codecNamed } from '../../protocol/vectors/codec.js'
 import { type Fragment, fragmentAt, lengthOf } from '../../protocol/vectors/fragments.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
-import type { CodedReport } from '../runtime/replica-duties.js'
 import type { VectorFiles } from '../store/vector-files.js'
-import { mergedState, reportOf } from './cluster-steps.js'
 import { FileVectors } from './file-vectors.js'
 import {
   digestsIn,
@@ -36,7 +33,6 @@ import {
 import {
   type FileState,
   type InUse,
-  type MergeRequest,
   type NewVersion,
   notHeld,
   type StepRequest,
@@ -48,7 +44,6 @@ import { OuterVectors, type Slices, type VectorIndex, type Vectors } from './out
 
 export class OuterSteps {
   readonly #optimizer: OuterOptimizer
-  readonly #slotNames: readonly string[]
   #held: HeldStates | null = null
   /** The vectors of this run, once their length is known. */
   #vectors: Vectors | null = null
@@ -69,8 +64,6 @@ export class OuterSteps {
     private readonly file: VectorFiles | null = null,
   ) {
     this.#optimizer = optimizerIn(rules.outer)
-    const { slots } = this.#optimizer
-    this.#slotNames = rules.hierarchy === undefined ? slots : [...slots, mergedSlot]
   }
 
   /** Where to write the next pseudo-gradient, part by part, as fp32; null if the vectors are in a file. */
@@ -96,7 +89,7 @@ export class OuterSteps {
     const vectors = this.#vectorsOf(theta.length)
     const given = Object.entries(outer.slots)
     const placeOf = (name: string, i: number): VectorIndex =>
-      isBaseSlot(name) ? vectors.places + i : fixedIndexes.length + 1 + this.#slotNames.indexOf(name)
+      isBaseSlot(name) ? vectors.places + i : fixedIndexes.length + 1 + this.#optimizer.slots.indexOf(name)
     const placed = given.map(([name, values], i): [string, Vector] => [
       name,
       { place: placeOf(name, i), digest: digestOf(values) },
@@ -148,7 +141,7 @@ export class OuterSteps {
   }
 
   #slotsWith(given: Slots['vectors']): Slots['vectors'] {
-    return { ...Object.fromEntries(this.#slotNames.map((name) => [name, this.#zeros])), ...given }
+    return { ...Object.fromEntries(this.#optimizer.slots.map((name) => [name, this.#zeros])), ...given }
   }
 
   /** What the main thread gets of a version: a copy of theta, or the places of vectors it can read itself. */
@@ -219,26 +212,6 @@ export class OuterSteps {
     return made
   }
 
-  /**
-   * Merges the theta of an upper swarm.
-   *
-   * @throws like `apply`
-   */
-  merge(request: MergeRequest): NewVersion {
-    const { version } = request
-    const held = this.#installed()
-    if (held.newest.version !== version - 1) throw notHeld(version - 1)
-    const made = mergedState(held, request, this.rules.hierarchy, this.codecs)
-    const digests = digestsIn(held.vectors, made)
-    held.advance(made, digests)
-    return this.#made(made, digests, () => held.copyAt(made.theta.place))
-  }
-
-  /** @throws like `reportOf` */
-  report(codec: CodecName): CodedReport {
-    return reportOf(this.#installed(), codecNamed(this.codecs, codec))
-  }
-
   /** Copies of a state's slots; null if they are no longer held. */
   slotsOf(stateDigest: Hash): TransferableState['slots'] | null {
     return this.#held?.slotsOf(stateDigest) ?? null
@@ -259,7 +232,7 @@ export class OuterSteps {
   #vectorsOf(length: number): Vectors {
     if (this.#vectors?.length === length) return this.#vectors
     // In the worst case no slot is shared between the states that are kept and the one being made.
-    const places = fixedIndexes.length + 2 + (statesKept + 1) * this.#slotNames.length
+    const places = fixedIndexes.length + 2 + (statesKept + 1) * this.#optimizer.slots.length
     this.#spare = []
     this.#zeros = { place: zerosIndex, digest: null }
     this.#vectors =
@@ -275,7 +248,7 @@ export class OuterSteps {
       throw new Error(`it has phases for ${phases.length} fragments, but the run has ${count}`)
     for (const name of slots) {
       const isBase = isBaseSlot(name) && this.rules.outer.compensation > 0
-      if (!isBase && !this.#slotNames.includes(name))
+      if (!isBase && !this.#optimizer.slots.includes(name))
         throw new Error(`${this.#optimizer.name} has no slot ${name}`)
     }
   }

@@ -26,8 +26,8 @@ export class OuterThreadDied extends UserError {
 
 export function startOuterThread({ setup, file }: ThreadSetup, program: URL): OuterThread {
   // The thread needs only these parts of the configuration.
-  const { outer, hierarchy, fragments, compression } = setup
-  const workerData: ThreadSetup = { setup: { outer, hierarchy, fragments, compression }, file }
+  const { outer, fragments, compression } = setup
+  const workerData: ThreadSetup = { setup: { outer, fragments, compression }, file }
   const died = (why: string, cause?: Error) => new OuterThreadDied(why, cause)
   // The files of a large state outlive the thread.
   return new ServiceThread(program, { workerData, died, deserialize, trackUnmanagedFds: false })

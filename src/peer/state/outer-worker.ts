@@ -9,7 +9,7 @@ import { OuterSteps } from './outer-steps.js'
 
 const { setup, file } = workerData as ThreadSetup
 const { compression, ...rules } = setup
-// Merges and the reports of clusters have codecs of their own.
+// A merge has a codec of its own.
 const codecs = codecsOf({ ...compression, codec: 'auto' })
 const vectors = file && new VectorFiles(file)
 const opening = openKernelCompiler().then(

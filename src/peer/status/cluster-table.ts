@@ -20,9 +20,9 @@ export class ClusterTable {
     this.#sent.set(id, { earlier: bytes < latest ? earlier + latest : earlier, latest: bytes })
   }
 
-  /** The table of clusters; null unless this peer leads a run without a hierarchy. */
-  rows({ lead, replica, setup }: PeerState): readonly ClusterRow[] | null {
-    if (lead === null || replica === null || setup.run.hierarchy !== undefined) return null
+  /** The table of clusters; null unless this peer leads. */
+  rows({ lead, replica }: PeerState): readonly ClusterRow[] | null {
+    if (lead === null || replica === null) return null
     for (const { worker, team } of lead.proposed.open.values()) this.#heads[team ? 'add' : 'delete'](worker)
     const sentBy = ({ id }: Member) => {
       const { earlier, latest } = this.#sent.get(id) ?? { earlier: 0, latest: 0 }

@@ -46,13 +46,12 @@ export class EndWatch {
     return this.#tuned
   }
 
-  /** Called once a second. @param state in the run or, for a peer with no part in the upper swarm, in its cluster */
+  /** Called once a second. */
   look(state: PeerState): void {
     const { lead, leader, finishing, setup, replica } = state
     const at = this.world.now()
     if (leader === null || finishing !== null) return
     if (lead !== null) {
-      // A cluster's own swarm has no limits.
       if (Object.keys(setup.stop).length > 0)
         this.#learn(this.#forecast.outlook(state, at, this.world.date()))
       return

@@ -6,10 +6,10 @@ import type { RunEnd } from '../../protocol/core/state.js'
 import type { PeerStatus } from '../../protocol/ports/status.js'
 import { peerStatusSchema } from '../../protocol/wire/status.js'
 
-/** Reads a peer's status file; null if there is none, or if it is unreadable. */
+/** Reads a peer's status file; null if there is none, or if it is unreadable. Unknown fields are left out. */
 export function readStatus(path: string): PeerStatus | null {
   try {
-    return peerStatusSchema.parse(JSON.parse(readFileSync(path, 'utf8')))
+    return peerStatusSchema.strip().parse(JSON.parse(readFileSync(path, 'utf8')))
   } catch {
     return null
   }
@@ -19,6 +19,6 @@ export function readStatus(path: string): PeerStatus | null {
 export function lastEnd(path: string, run: RunId): RunEnd | undefined {
   const status = readStatus(path)
   if (status?.run !== run || status.failed) return undefined
-  const { version, finished } = status.above ?? status
+  const { version, finished } = status
   return finished === undefined ? undefined : { version, reason: finished }
 }

@@ -4,7 +4,6 @@ import { presentMembers } from '../../protocol/core/ledger/ledger.js'
 import type { Address } from '../../protocol/core/messages.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
-import { clusterOfPeer } from '../runtime/upper/speakers.js'
 import { missingVoters } from './missing-voters.js'
 import { relayCandidates } from './relay-candidates.js'
 
@@ -28,15 +27,14 @@ export class PeerRefresh {
   #replicaTurn = 0
   #hadRelay = false
   #ticks = 0
-  /** The relay candidates in this peer's ledgers. They are cached for one tick, as a whole crowd may ask for them. */
+  /** The relay candidates in this peer's ledger. They are cached for one tick, as a whole crowd may ask for them. */
   #ownCandidates: readonly Address[] | null = null
   /** A plain worker has no ledger, so it keeps the candidates that a replica named last. */
   #fetchedCandidates: readonly Address[] = []
 
   constructor(
     private readonly mesh: Mesh,
-    /** The states of all the peer's swarms; only the upper one knows members of other clusters. */
-    private readonly states: () => readonly PeerState[],
+    private readonly state: () => PeerState,
     private readonly store?: CandidateStore,
   ) {
     store?.load().then(
@@ -46,10 +44,9 @@ export class PeerRefresh {
       // As with a damaged file, the next replica names them again.
       () => {},
     )
-    mesh.tellPeers(() => states().flatMap(known))
+    mesh.tellPeers(() => known(state()))
     mesh.tellRelayCandidates(() => this.#candidates())
     this.#timer = setInterval(() => this.#tick(), EVERY_MS_WITHOUT_VOTERS)
-    // A peer that has connected to a member of another cluster still has to find its own.
     this.#askIfFew()
   }
 
@@ -60,13 +57,12 @@ export class PeerRefresh {
   #tick(): void {
     this.#sinceMs += EVERY_MS_WITHOUT_VOTERS
     this.#ownCandidates = null
-    const lacksQuorum = this.states().some((state) => missingVoters(state).length > 0)
+    const state = this.state()
+    const lacksQuorum = missingVoters(state).length > 0
     const hasRelay = this.mesh.relays().length > 0
     this.#hadRelay ||= hasRelay
     if (hasRelay && this.#ticks++ % (EVERY_MS / EVERY_MS_WITHOUT_VOTERS) === 0) this.#fetchCandidates()
-    const isCutOff =
-      lacksQuorum ||
-      (this.#isPlainWorker() && this.states().some((state) => lacksReplicas(state, this.mesh.peers())))
+    const isCutOff = lacksQuorum || lacksReplicas(state, this.mesh.peers())
     // Peers that still have a quorum must dial too, or those who were cut off could not reach them.
     if (!hasRelay && (isCutOff || this.#hadRelay))
       for (const { peer, addresses } of this.#candidates()) this.mesh.call(peer, addresses)
@@ -76,13 +72,13 @@ export class PeerRefresh {
 
   #candidates(): readonly Address[] {
     if (this.#isPlainWorker()) return this.#fetchedCandidates
-    this.#ownCandidates ??= this.states().flatMap(relayCandidates)
+    this.#ownCandidates ??= relayCandidates(this.state())
     return this.#ownCandidates
   }
 
   #fetchCandidates(): void {
     if (!this.#isPlainWorker()) return
-    const replicas = this.states().flatMap((state) => connectedReplicas(state, this.mesh.peers()))
+    const replicas = connectedReplicas(this.state(), this.mesh.peers())
     if (replicas.length === 0) return
     this.mesh.askForRelayCandidates(replicas[this.#replicaTurn++ % replicas.length]).then(
       (candidates) => {
@@ -95,13 +91,13 @@ export class PeerRefresh {
   }
 
   #isPlainWorker(): boolean {
-    return this.states().every(({ replica }) => replica === null)
+    return this.state().replica === null
   }
 
   #askIfFew(): void {
     const peers = this.mesh.peers()
-    const needsMore = (state: PeerState) => lacksNeighbours(state, peers) || lacksReplicas(state, peers)
-    if (peers.length < ENOUGH || this.states().some(needsMore)) this.#ask(1)
+    const state = this.state()
+    if (peers.length < ENOUGH || lacksNeighbours(state, peers) || lacksReplicas(state, peers)) this.#ask(1)
   }
 
   #ask(most: number): void {
@@ -117,8 +113,7 @@ export class PeerRefresh {
 function known({ lead, replica, replicas }: PeerState): readonly Address[] {
   const ledger = lead?.proposed ?? replica?.ledger
   if (ledger === undefined) return replicas
-  const peers = presentMembers(ledger).filter(({ id }) => clusterOfPeer(id) === null)
-  return peers.map(({ id, addresses }) => ({ peer: id, addresses }))
+  return presentMembers(ledger).map(({ id, addresses }) => ({ peer: id, addresses }))
 }
 
 const connectedReplicas = ({ replicas }: PeerState, peers: readonly PeerId[]): readonly PeerId[] =>

@@ -5,7 +5,6 @@ import { allVoters, isIndispensable } from '../../protocol/core/ledger/configura
 import { presentMembers } from '../../protocol/core/ledger/ledger.js'
 import type { PeerState, RunEnd } from '../../protocol/core/state.js'
 import type { PeerStatus } from '../../protocol/ports/status.js'
-import { clusterOfPeer } from '../runtime/upper/speakers.js'
 import { ClusterWarnings } from './cluster-warnings.js'
 import { latestMembers, missingVoters } from './missing-voters.js'
 import { isElsewhere, type StatusParts, type StatusPublisher } from './status-publisher.js'
@@ -18,8 +17,6 @@ const patienceTicks = 60
 const settlingTicks = 30
 
 export interface WarningParts extends StatusParts {
-  /** In a hierarchical run: the name of the peer that founds the swarm of this one's cluster. */
-  readonly clusterFounder?: string
   /** Called if the run had finished, and none of its peers answers. */
   readonly deserted: (end: RunEnd) => void
 }
@@ -43,8 +40,8 @@ export class PeerWarnings {
   ) {}
 
   look(status: PeerStatus): void {
-    const over = this.watched.states().find(({ finishedBefore }) => finishedBefore !== null)
-    if (over?.finishedBefore) return this.#noticeFinished(over, over.finishedBefore)
+    const state = this.watched.state()
+    if (state.finishedBefore !== null) return this.#noticeFinished(state, state.finishedBefore)
     this.#noticeIfAlone(status)
     this.#noticeUnreachable(status)
     this.#noticeClusterMistakes(status)
@@ -54,14 +51,14 @@ export class PeerWarnings {
 
   /** Tells the user of a peer that has stopped if other machines cannot go on without it. */
   noticeIfNeeded(): void {
-    const isNeeded = ({ replica, setup: { self }, finishing, finishedBefore }: PeerState) =>
+    const { replica, setup, finishing, finishedBefore } = this.watched.state()
+    const { self } = setup
+    const isNeeded =
       replica !== null &&
       (finishing ?? finishedBefore) === null &&
       isIndispensable(replica.configuration, self.id, allVoters(replica.configuration)) &&
-      latestMembers(replica).some(
-        (one) => one.id !== self.id && clusterOfPeer(one.id) === null && isElsewhere(this.watched.paths, one),
-      )
-    if (this.watched.states().some(isNeeded)) this.watched.report({ type: 'needed' })
+      latestMembers(replica).some((one) => one.id !== self.id && isElsewhere(this.watched.paths, one))
+    if (isNeeded) this.watched.report({ type: 'needed' })
   }
 
   /** The voters of a finished run have left on purpose, so there is nothing to recover. */
@@ -72,7 +69,7 @@ export class PeerWarnings {
   }
 
   #noticeIfAlone({ waitsFor }: PeerStatus): void {
-    const { joined, lead, finishing, connected, worker, setup, term } = this.watched.state()
+    const { joined, lead, finishing, connected, worker } = this.watched.state()
     // A peer that trains by itself, or knows whom it waits for, reports that elsewhere.
     if (joined || lead !== null || finishing !== null || worker.apart !== null || waitsFor !== undefined) {
       this.#ticksAlone = 0
@@ -82,12 +79,7 @@ export class PeerWarnings {
     // The intervals double, so that a long wait does not fill the output.
     if (this.#ticksAlone < noticeTicks || !Number.isInteger(Math.log2(this.#ticksAlone / noticeTicks))) return
     const count = connected.length === 1 ? 'one peer is' : `${connected.length} peers are`
-    const { clusterFounder: founder } = this.watched
-    const { name, cluster } = setup.self
-    const message =
-      founder === undefined || founder === name || term > 0
-        ? `Still looking for the leader of the run; ${count} connected.`
-        : `Still looking for the leader of cluster ${cluster}; ${count} connected. If that cluster has not begun, start a replica in it: skein join TICKET --cluster ${cluster}. If the run trains all weights of a local model, that peer needs a copy: skein peer FILE --name ${founder} --ticket TICKET --from MODEL`
+    const message = `Still looking for the leader of the run; ${count} connected.`
     this.watched.report({ type: 'warning', message })
   }
 
@@ -134,7 +126,7 @@ export class PeerWarnings {
     this.#clusterWarnings.look({
       cluster,
       clusters: this.known.clusters.flatMap((row) => (row.size > 0 ? row.cluster : [])),
-      isLocal: Boolean(run.outer.aggregate) || run.hierarchy !== undefined,
+      isLocal: Boolean(run.outer.aggregate),
       paths: this.watched.reached(),
       nameOf: (peer) => members.find(({ id }) => id === peer)?.name ?? this.known.names.get(peer),
     })

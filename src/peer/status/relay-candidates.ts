@@ -6,7 +6,6 @@ import { memberList } from '../../protocol/core/ledger/ledger.js'
 import { entriesFrom } from '../../protocol/core/ledger/log.js'
 import type { Address } from '../../protocol/core/messages.js'
 import type { PeerState } from '../../protocol/core/state.js'
-import { clusterOfPeer } from '../runtime/upper/speakers.js'
 
 /** Enough that some may be gone or behind a firewall, without dialing a whole crowd. */
 const MAX_CANDIDATES = 8
@@ -19,9 +18,7 @@ export function relayCandidates({ replica }: PeerState): readonly Address[] {
   if (replica === null) return []
   // The log counts too: the leader may have died before it announced a commit, and a restart begins at the snapshot.
   const { members } = entriesFrom(replica, replica.ledger.index + 1).reduce(applyEntry, replica.ledger)
-  const workers = memberList(members).filter(
-    (one) => !one.replica && !one.left && clusterOfPeer(one.id) === null,
-  )
+  const workers = memberList(members).filter((one) => !one.replica && !one.left)
   return ['public', 'lan']
     .flatMap((reach) => workers.filter(({ addresses }) => reachabilityOf(addresses) === reach))
     .sort((a, b) => Number(b.present) - Number(a.present))

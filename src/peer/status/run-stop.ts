@@ -6,7 +6,6 @@ import { silenceMs } from '../../protocol/core/deadlines.js'
 import { mayStopRun } from '../../protocol/core/following/stopping-run.js'
 import type { Message } from '../../protocol/core/messages.js'
 import type { PeerState } from '../../protocol/core/state.js'
-import { clusterOfPeer } from '../runtime/upper/speakers.js'
 import type { PeerPaths } from '../store/run-paths.js'
 import { latestMembers } from './missing-voters.js'
 import { replaceFile } from './replace-file.js'
@@ -16,8 +15,8 @@ const everyMs = 50
 
 interface RunStopParts {
   readonly paths: PeerPaths
-  readonly states: () => readonly PeerState[]
-  /** The peers that are connected now; the states no longer change once the peer has stopped. */
+  readonly state: () => PeerState
+  /** The peers that are connected now; the state no longer changes once the peer has stopped. */
   readonly connected: ReadonlySet<PeerId>
   readonly stopRun: () => void
 }
@@ -30,7 +29,7 @@ export class RunStop {
 
   constructor(private readonly parts: RunStopParts) {
     this.#unwatch = onRequest(parts.paths.stopRun, () => {
-      if (parts.states().some(mayStopRun)) this.#answered ??= this.#stop()
+      if (mayStopRun(parts.state())) this.#answered ??= this.#stop()
       else this.#answer('refused')
     })
   }
@@ -47,8 +46,8 @@ export class RunStop {
   }
 
   async #stop(): Promise<void> {
-    const { states, connected, stopRun } = this.parts
-    const others = [...new Map(states().flatMap(otherMembers))]
+    const { state, connected, stopRun } = this.parts
+    const others = otherMembers(state())
     stopRun()
     const deadline = performance.now() + silenceMs
     const isAwaited = (id: PeerId) => connected.has(id) && !this.#confirmed.has(id)
@@ -67,7 +66,7 @@ export class RunStop {
 function otherMembers({ replica, connected, setup }: PeerState): readonly (readonly [PeerId, string])[] {
   if (replica === null) return connected.map((id) => [id, id])
   return latestMembers(replica)
-    .filter(({ id }) => id !== setup.self.id && clusterOfPeer(id) === null)
+    .filter(({ id }) => id !== setup.self.id)
     .filter(({ id, left }) => connected.includes(id) || !(left || id in replica.ledger.revoked))
     .map(({ id, name }) => [id, name])
 }

@@ -12,17 +12,10 @@ import type { ClusterRow, Report } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import type { Traffic } from '../../protocol/ports/mesh.js'
 import type { PeerPath } from '../../protocol/ports/paths.js'
-import type {
-  BriefRequest,
-  KnownVoters,
-  NamedPeer,
-  PeerStatus,
-  UpperStatus,
-} from '../../protocol/ports/status.js'
+import type { BriefRequest, KnownVoters, NamedPeer, PeerStatus } from '../../protocol/ports/status.js'
 import { isOfLanguage } from '../../training/model/config.js'
 import { Contacts } from '../join/contacts.js'
 import { realWorld } from '../real-world.js'
-import { clusterOfPeer } from '../runtime/upper/speakers.js'
 import type { PeerPaths } from '../store/run-paths.js'
 import { ClusterTable } from './cluster-table.js'
 import { EndWatch } from './end-watch.js'
@@ -47,10 +40,6 @@ export interface StatusParts {
   readonly paths: PeerPaths
   readonly run: RunId
   readonly state: () => PeerState
-  /** The states of all the peer's swarms. */
-  readonly states: () => readonly PeerState[]
-  /** The status of the upper swarm, if there is one; `leads` is the reason why this peer leads there. */
-  readonly upper: (leads: string | null) => UpperStatus | null
   readonly traffic: () => Traffic
   /** The path to each connected peer. */
   readonly reached: () => readonly PeerPath[]
@@ -63,9 +52,8 @@ export class StatusPublisher {
   readonly #contacts: Contacts
   readonly #file: ReplacedFile
   readonly #end: EndWatch
-  /** Why this peer leads or last led, in its own swarm and in the upper swarm. */
+  /** Why this peer leads or last led. */
   #leads: string | null = null
-  #leadsUpper: string | null = null
   /** Names learned from the leader, for a peer without a ledger. */
   readonly names = new Map<PeerId, string>()
   readonly #table = new ClusterTable()
@@ -88,9 +76,8 @@ export class StatusPublisher {
   }
 
   /** Receives the peer's reports. A change of leader or voters is written to the status file at once. */
-  heard(report: Report, isUpper: boolean): void {
-    if (report.type === 'leader' && isUpper) this.#leadsUpper = report.reason
-    else if (report.type === 'leader') this.#leads = report.reason
+  heard(report: Report): void {
+    if (report.type === 'leader') this.#leads = report.reason
     if (report.type === 'leader' || report.type === 'voters') this.#keepFiles('now')
   }
 
@@ -107,7 +94,7 @@ export class StatusPublisher {
 
   /** The current status; if brief, without members and paths. */
   status(isBrief = false): PeerStatus {
-    const { run, state, upper, reached } = this.watched
+    const { run, state, reached } = this.watched
     const time = new Date().toISOString()
     const { outlook } = this.#end
     const tuned = tunedOf(state()) ?? this.#end.tuned
@@ -116,7 +103,6 @@ export class StatusPublisher {
       pid: process.pid,
       time,
       leads: this.#leads,
-      above: upper(this.#leadsUpper),
       paths: isBrief ? [] : reached(),
       names: this.names,
     })
@@ -141,7 +127,7 @@ export class StatusPublisher {
   publish(): PeerStatus {
     this.#learnNames()
     this.#askAboutVoters()
-    this.#end.look(this.watched.states()[0])
+    this.#end.look(this.watched.state())
     this.#countClusters()
     const status = this.status()
     this.#keepFiles('soon', status)
@@ -161,10 +147,8 @@ export class StatusPublisher {
     const answer = await this.watched.ask(peer, {
       interClusterBytes: this.watched.traffic().interClusterSent,
     })
-    const { setup, leader } = this.watched.state()
-    // In a hierarchical run, each cluster has its own voters.
-    if (setup.run.hierarchy === undefined || answer.cluster === setup.self.cluster)
-      this.#heardVoters = newerVoters(votersIn(answer), peer === leader ? null : this.#heardVoters)
+    const { leader } = this.watched.state()
+    this.#heardVoters = newerVoters(votersIn(answer), peer === leader ? null : this.#heardVoters)
     return answer
   }
 
@@ -190,12 +174,10 @@ export class StatusPublisher {
   #voterStatus(): Partial<PeerStatus> {
     const own = this.watched.state()
     const heard = this.#heardVoters
-    const missing = this.watched
-      .states()
-      .flatMap((state) => missingVoters(state, state === own ? heard : null))
+    const missing = missingVoters(own, heard)
     const known = own.replica !== null && reachesLeader(own) ? null : knownVoters(own, heard)
     return {
-      ...(missing.length > 0 && { waitsFor: [...new Set(missing)] }),
+      ...(missing.length > 0 && { waitsFor: missing }),
       ...(known && { knownVoters: known }),
       ...(known &&
         own.replica && {
@@ -237,10 +219,10 @@ export class StatusPublisher {
     this.watched.ask(leader).then(learn, () => this.names.delete(leader))
   }
 
-  /** Reports the run's progress as a follower knows it. In a hierarchical run, a peer's own swarm is not the run. */
+  /** Reports the run's progress as a follower knows it. */
   #reportFollowing(status: PeerStatus): void {
     const state = this.watched.state()
-    if (state.lead !== null || state.setup.run.hierarchy !== undefined) return
+    if (state.lead !== null) return
     const { leader } = status
     if (leader === null ? this.#following === null : !isElsewhere(this.watched.paths, leader)) return
     const following = followingOf(state, status)
@@ -249,7 +231,7 @@ export class StatusPublisher {
   }
 
   #keepFiles(when: 'now' | 'soon', status = this.status()): void {
-    this.#contacts.keep(this.watched.states().flatMap(contactsOf))
+    this.#contacts.keep(contactsOf(this.watched.state()))
     this.#file[when](JSON.stringify(status))
   }
 }
@@ -261,7 +243,7 @@ export const isElsewhere = ({ root }: PeerPaths, { id, name }: NamedPeer): boole
 /** The addresses at which a returning peer can find the run. */
 function contactsOf({ replica, replicas, setup }: PeerState): readonly Address[] {
   const known = replica === null ? replicas : replicasOf(replica.ledger)
-  return known.filter(({ peer }) => peer !== setup.self.id && clusterOfPeer(peer) === null)
+  return known.filter(({ peer }) => peer !== setup.self.id)
 }
 
 type Following = Extract<Report, { type: 'following' }>

@@ -11,25 +11,16 @@ import type { Report } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import type { Traffic } from '../../protocol/ports/mesh.js'
 import type { PeerPath } from '../../protocol/ports/paths.js'
+import type { NamedPeer, PeerStatus } from '../../protocol/ports/status.js'
 import {
-  type ClusterStatus,
-  type NamedPeer,
-  type PeerStatus,
-  type SwarmStatus,
-  type UpperStatus,
-  unknownSwarmStatus,
-} from '../../protocol/ports/status.js'
-import {
-  MAX_STATUS_CLUSTERS,
   MAX_STATUS_DOUBTED,
   MAX_STATUS_MEMBERS,
   MAX_STATUS_PATHS,
   MAX_STATUS_REVOKED,
 } from '../../protocol/wire/status.js'
-import { clusterOfPeer } from '../runtime/upper/speakers.js'
 
 /** The parts that are not in the peer's state. */
-interface StatusExtras extends Pick<PeerStatus, 'run' | 'pid' | 'time' | 'leads' | 'above'> {
+interface StatusExtras extends Pick<PeerStatus, 'run' | 'pid' | 'time' | 'leads'> {
   readonly paths: readonly PeerPath[]
   /** The names of peers that are not in this peer's ledger. */
   readonly names: Names
@@ -41,7 +32,7 @@ export type Names = ReadonlyMap<PeerId, string>
 /** @param leads the reason it gave when it became the leader */
 export function statusOf(
   state: PeerState,
-  { run, pid, time, leads, above, paths, names }: StatusExtras,
+  { run, pid, time, leads, paths, names }: StatusExtras,
 ): PeerStatus {
   const { setup, refusals, worker } = state
   const { apart, rejoined } = worker
@@ -54,8 +45,6 @@ export function statusOf(
     run,
     time,
     ...standingOf(state, leads, names),
-    above,
-    parent: clusterStandingOf(state),
     members: membersOf(state),
     revoked: revokedOf(state),
     ...doubtedOf(state),
@@ -99,49 +88,7 @@ export function pulseReport(
 export const activityOf = (state: PeerState): string =>
   state.paused ? 'paused' : state.worker.apart?.phase === 'training' ? 'apart' : phaseOf(state)
 
-/**
- * The status of the upper swarm, according to this peer's part in it.
- *
- * @param state null if it has none
- * @param cluster the peer's state in its own cluster, which finishes along with the upper swarm and receives
- * its model
- * @param speakerOf returns the peer that speaks for a cluster
- */
-export function upperStatusOf(
-  state: PeerState | null,
-  leads: string | null,
-  speakerOf: (cluster: string) => PeerId | null,
-  cluster: Pick<PeerState, 'finishing' | 'finishedBefore' | 'newest'>,
-): UpperStatus {
-  if (state === null) {
-    const { finishing, finishedBefore, newest } = cluster
-    const version = newest?.phase === 'held' ? newest.version : (finishedBefore?.version ?? 0)
-    const end = finishing ?? finishedBefore
-    return { ...unknownSwarmStatus, version, ...(end && { finished: end.reason }), clusters: [] }
-  }
-  // Only committed entries count, because others may still be discarded.
-  const ledger = state.replica?.ledger
-  const open = [...(ledger?.open?.values() ?? [])]
-  const clusters = [...(ledger?.members.values() ?? [])].flatMap(
-    ({ id, present, contributions: reports, steps, settled }) => {
-      const cluster = clusterOfPeer(id)
-      if (cluster === null) return []
-      const speaker = speakerOf(cluster)
-      return {
-        cluster,
-        speaker: speaker === null ? null : { name: nameOf(state, speaker), id: speaker },
-        present,
-        reports,
-        contributions: steps,
-        reported: settled.findLast(({ outcome }) => outcome === 'apply')?.version ?? null,
-        given: open.find(({ worker }) => worker === id)?.base ?? null,
-      }
-    },
-  )
-  return { ...standingOf(state, leads), clusters: clusters.slice(0, MAX_STATUS_CLUSTERS) }
-}
-
-function standingOf(state: PeerState, leads: string | null, names: Names = new Map()): SwarmStatus {
+function standingOf(state: PeerState, leads: string | null, names: Names) {
   const { generation, term, leader, replica } = state
   const named = (peer: PeerId): NamedPeer => ({ name: names.get(peer) ?? nameOf(state, peer), id: peer })
   // After a restart, the ledger is as old as the snapshot, and the run may have been continued since.
@@ -160,7 +107,7 @@ function standingOf(state: PeerState, leads: string | null, names: Names = new M
     version: versionOf(state),
     committed: replica?.ledger.index ?? 0,
     ...(finished !== undefined && { finished }),
-    ...(ending?.ok === false && { failed: true }),
+    ...(ending?.ok === false && { failed: true as const }),
   }
 }
 
@@ -168,19 +115,6 @@ function standingOf(state: PeerState, leads: string | null, names: Names = new M
 export const versionOf = ({ replica, worker, newest, finishedBefore }: PeerState): Version =>
   replica?.applied ??
   Math.max(worker.base, newest?.phase === 'held' ? newest.version : (finishedBefore?.version ?? 0))
-
-function clusterStandingOf({ replica }: PeerState): ClusterStatus | null {
-  const parent = replica?.ledger.parent ?? null
-  if (parent === null) return null
-  const { version: merged, round, contributions: collected, report } = parent
-  return {
-    merged,
-    round: round?.id ?? null,
-    collected,
-    wanted: round?.steps ?? 0,
-    reporting: report !== null,
-  }
-}
 
 /** Reasons are truncated to this length, because all of them together must fit into a control message. */
 const reasonCharacters = 200

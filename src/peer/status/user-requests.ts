@@ -8,7 +8,7 @@ import { latestMembers } from './missing-voters.js'
 import { type RevokeRequest, takeRevokeRequest } from './revoke-requests.js'
 import { isElsewhere, type StatusParts } from './status-publisher.js'
 
-export interface RequestParts extends Pick<StatusParts, 'paths' | 'state' | 'states'> {
+export interface RequestParts extends Pick<StatusParts, 'paths' | 'state'> {
   /** Carries out an order from this machine's user. */
   readonly order: (order: RevokeRequest) => void
   readonly pause: (paused: Pause) => void
@@ -26,7 +26,7 @@ export function carryOutRequests(peer: RequestParts): void {
   const pause = isPaused || (peer.lacksData() && 'data')
   if (pause !== peer.state().paused) peer.pause(pause)
   if (isPaused) peer.releaseGpu()
-  peer.keepAwake(!isPaused || peer.states().some((state) => votesForOthers(peer.paths, state)))
+  peer.keepAwake(!isPaused || votesForOthers(peer.paths, peer.state()))
 }
 
 /** Whether members on other machines may need its vote. A spare voter counts too, as other voters may be paused. */

@@ -29,8 +29,8 @@ export interface RunPaths {
   readonly model: string
 }
 
-/** What a replica stores for one swarm. */
-export interface ReplicaPaths {
+export interface PeerPaths {
+  readonly root: string
   /** Names the peer that owns the journal. Written before the journal's first record. */
   readonly replica: string
   readonly journal: string
@@ -38,10 +38,6 @@ export interface ReplicaPaths {
   readonly snapshots: string
   /** The vectors of a large outer state, while the peer runs. */
   readonly vectors: string
-}
-
-export interface PeerPaths extends ReplicaPaths {
-  readonly root: string
   readonly lock: string
   /** The options with which the peer was started, if it was started on its own. */
   readonly given: string
@@ -54,8 +50,6 @@ export interface PeerPaths extends ReplicaPaths {
   readonly revoked: string
   /** The site's key from the peer's ticket, if that was for a site. */
   readonly siteKey: string
-  /** What it stores for the upper swarm. */
-  readonly upper: ReplicaPaths
   /** The conversations for replay. */
   readonly replay: string
   /** The latest blocks of a streamed dataset. */
@@ -131,8 +125,11 @@ export function peerPaths(root: string, peer: string): PeerPaths {
     membership: join(own, 'membership'),
     revoked: join(own, 'revoked.json'),
     siteKey: join(own, 'site-key'),
-    ...replicaPaths(own),
-    upper: replicaPaths(join(own, 'above')),
+    replica: join(own, 'replica'),
+    journal: join(own, 'journal'),
+    payloads: join(own, 'payloads'),
+    snapshots: join(own, 'snapshots'),
+    vectors: join(own, 'vectors'),
     replay: join(own, 'replay'),
     blocks: join(own, 'blocks'),
     partial: join(own, 'partial'),
@@ -149,14 +146,6 @@ export function peerPaths(root: string, peer: string): PeerPaths {
     status: join(own, 'status.json'),
   }
 }
-
-const replicaPaths = (root: string): ReplicaPaths => ({
-  replica: join(root, 'replica'),
-  journal: join(root, 'journal'),
-  payloads: join(root, 'payloads'),
-  snapshots: join(root, 'snapshots'),
-  vectors: join(root, 'vectors'),
-})
 
 /** The files of a group, which belong to no single run. */
 export const groupPaths = (root: string) => ({

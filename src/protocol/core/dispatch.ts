@@ -13,16 +13,9 @@ import { onBestNamed } from './following/saving-best.js'
 import { onStopRun } from './following/stopping-run.js'
 import { getBaseVersion, onVerdict } from './following/worker.js'
 import { onGiveUp, onOffer } from './leading/arrivals.js'
-import {
-  afterValidation,
-  concludeIfReady,
-  onBestSaved,
-  onDismissed,
-  onFinalStats,
-} from './leading/conclusion.js'
+import { afterValidation, onBestSaved, onDismissed, onFinalStats } from './leading/conclusion.js'
 import { advanceCommit, onLeave, onPulse } from './leading/leader.js'
 import { onJoin } from './leading/membership/admission.js'
-import { onTicketsClosed } from './leading/membership/redeeming.js'
 import { onRevokeRequest } from './leading/membership/revoking.js'
 import { onReplicaConnections } from './leading/raft/connectivity.js'
 import { onAppended } from './leading/raft/replication.js'
@@ -46,7 +39,6 @@ export function onMessage(ctx: StepContext, from: PeerId, message: Message): voi
     case 'entries':
     case 'settled':
     case 'version':
-    case 'model':
     case 'best':
     case 'homes':
     case 'dismiss':
@@ -102,12 +94,7 @@ function onLeaderMessage(ctx: StepContext, from: PeerId, message: LeaderMessage)
       return onVerdict(ctx, message.assignment, message.outcome, message.version)
     case 'version':
       onVersionAnnounced(ctx, message)
-      // In a hierarchical run, a cluster's own versions are not the run's model.
-      return ctx.state.setup.run.hierarchy === undefined ? fetchModelBeforeLeaving(ctx, message) : undefined
-    case 'model':
-      fetchModelBeforeLeaving(ctx, message)
-      concludeIfReady(ctx)
-      break
+      return fetchModelBeforeLeaving(ctx, message)
     case 'best':
       return onBestNamed(ctx, message)
     case 'homes':
@@ -154,8 +141,6 @@ function onMemberMessage(ctx: StepContext, from: PeerId, message: MemberMessage)
       return leaveIfNoSuccessor(ctx)
     case 'shut-out':
       return onRevokeRequest(ctx, from, message)
-    case 'closed':
-      return onTicketsClosed(ctx, from, message.tickets)
     case 'ask-limit':
       return onAskLimit(ctx, from, message)
     case 'reaches':

@@ -15,7 +15,7 @@ import type { Revocation } from '../wire/fields.js'
 import type { Mix, TrainedApart } from './apart/state.js'
 import type { Candidate } from './ledger/best.js'
 import type { Broadcast, BroadcastLink } from './ledger/broadcast.js'
-import type { Assignment, Entry, OuterBody, TeamRound, UpperRound, Verdict } from './ledger/entries.js'
+import type { ApplyEntry, Assignment, Entry, TeamRound, Verdict } from './ledger/entries.js'
 import type { LedgerState } from './ledger/ledger.js'
 import type { MergeEvaluation } from './ledger/manifest.js'
 import type { Apart } from './ledger/stints.js'
@@ -36,24 +36,6 @@ export type TimerName =
   | 'retry-apply'
   | 'time-limit'
   | 'farewell'
-
-/** A round that the upper swarm assigns to this cluster. */
-export interface UpperOffer {
-  readonly round: UpperRound
-  /** Digest of the theta that the round starts from. */
-  readonly digest: Hash
-  /** The verdict on the cluster's previous contribution; null if its worker knows of none. */
-  readonly verdict: {
-    readonly assignment: AssignmentId
-    readonly outcome: Verdict['kind'] | null
-  } | null
-}
-
-/** A version of the run's model. */
-export interface Model {
-  readonly version: Version
-  readonly digest: Hash
-}
 
 /** A trial step of a probe, which subtracts `share` times a contribution from theta. */
 export interface ProbeStep {
@@ -179,18 +161,6 @@ export type NewEvent =
       readonly exact?: ExactMatch
     }
   | { readonly type: 'validation-failed'; readonly version: Version; readonly reason: string }
-  /** The upper swarm assigned a round to this cluster, whose leader this peer is. Its theta is durable here. */
-  | ({ readonly type: 'upper-round' } & UpperOffer)
-  /** `model` is the final version of the upper swarm, durable here; null if it could not be fetched. */
-  | {
-      readonly type: 'upper-finished'
-      readonly reason: string
-      readonly ok: boolean
-      readonly model: Model | null
-    }
-  /** The bytes of the cluster's report are durable here. */
-  | { readonly type: 'report-made'; readonly manifest: Manifest }
-  | { readonly type: 'report-failed'; readonly round: AssignmentId; readonly reason: string }
   /** This peer's addresses have changed. */
   | { readonly type: 'moved'; readonly addresses: readonly string[] }
   | { readonly type: 'pause-requested'; readonly paused: boolean | 'data' }
@@ -268,7 +238,7 @@ export type Effect =
   /** Take the outer step of a committed entry. Its payload is local, or one of the donors has it. */
   | {
       readonly type: 'apply-outer'
-      readonly entry: OuterBody
+      readonly entry: ApplyEntry
       /** Ledger state after that entry, to be stored in a snapshot of this version. */
       readonly ledger: LedgerState
       readonly version: Version
@@ -367,16 +337,6 @@ export type Effect =
   | { readonly type: 'time-steps'; readonly parameters: number; readonly batch?: BatchShare }
   /** Estimate how long a download of this size takes. */
   | { readonly type: 'time-download'; readonly from: PeerId; readonly bytes: number }
-  /** Encode the cluster's progress since its last report, as its contribution to a round of the upper swarm. */
-  | {
-      readonly type: 'make-report'
-      readonly round: UpperRound
-      readonly codec: CodecName
-      /** Contributions per second. */
-      readonly speed: number
-      /** Mean loss of the contributions. */
-      readonly loss: number
-    }
   /** Fetch, check and average the contributions of a team. The first is this peer's own, whose codec is the default. */
   | { readonly type: 'aggregate'; readonly parts: readonly ReadyPart[]; readonly codec?: CodecName }
   /** Publish a finished contribution on the gradients topic of this peer's cluster. */

@@ -8,7 +8,6 @@ import type { AssignmentId, Hash, Index, PeerId, Term, Version } from '../../bas
 import type { Table } from '../../base/table.js'
 import type { Comparison } from '../outer/harm.js'
 import type { StepChoice } from '../recipe/shared-steps.js'
-import type { Model, UpperOffer } from './events.js'
 import type { BroadcastLink } from './ledger/broadcast.js'
 import type { SiteLoss } from './ledger/entries.js'
 import type { LedgerState, Member } from './ledger/ledger.js'
@@ -45,12 +44,6 @@ export interface Inquiry {
   /** The state digest that each peer has reported for the version; null if the peer does not know that version. */
   readonly answers: Readonly<Record<PeerId, Hash | null>>
   readonly since: number
-}
-
-/** A sample of a cluster's progress: the number of contributions that it had reported up to a point in time. */
-export interface ProgressSample {
-  readonly at: number
-  readonly contributions: number
 }
 
 /** The state of the broadcast, the compressed copy of theta from which plain workers train. */
@@ -243,18 +236,6 @@ export interface SitesState {
   readonly lastSentTable: string
 }
 
-/** What a cluster's leader tracks as a worker of the upper swarm. */
-export interface UpperState {
-  /** A round that the upper swarm has offered and the cluster has not started yet. */
-  readonly offer: UpperOffer | null
-  /** The round of the upper swarm whose report is being computed, if any. */
-  readonly reporting: AssignmentId | null
-  /** Samples of the cluster's progress, oldest first, from which its speed as a worker is computed. */
-  readonly reported: readonly ProgressSample[]
-  /** Why the upper swarm ended, and its final model; null while it is running. */
-  readonly over: { readonly reason: string; readonly ok: boolean; readonly model: Model | null } | null
-}
-
 /** What the leader collects between the `finish` entry and the summary of the run. */
 export interface EndingState {
   /** The totals that each peer has reported. A peer sends them when it has finished its remaining work. */
@@ -274,7 +255,6 @@ export interface LeaderState extends Consensus {
   readonly rounds: RoundsState
   readonly times: TimesState
   readonly sites: SitesState
-  readonly upper: UpperState
   readonly ending: EndingState
 }
 

@@ -26,10 +26,9 @@ function needsState({ replica, lead, setup }: PeerState, version: Version): bool
 }
 
 function needsTheta(state: PeerState, version: Version): boolean {
-  const { replica, setup, worker } = state
+  const { replica, worker } = state
   if (replica === null || replica.healing !== null || version >= replica.applied) return true
-  // Clusters and plain workers, even those that are leaving, may fetch any version that a message has named to them.
-  if (setup.isUpper === true || setup.run.hierarchy !== undefined) return true
+  // Plain workers, even those that are leaving, may fetch any version that a message has named to them.
   if (memberList(replica.ledger.members).some((member) => !member.replica)) return true
   const { trained } = worker.apart ?? {}
   if (trained?.steps === 0 && trained.since === version) return true

@@ -24,12 +24,7 @@ import {
 import { onModelFetched } from './following/newest.js'
 import { addPending, forgetApplied, offerSoon, onPublished, onReofferDue } from './following/offering.js'
 import { onPauseRequested } from './following/pausing.js'
-import {
-  dropAbandonedPayloads,
-  dropPayloads,
-  dropReplacedPayloads,
-  dropStrayPayloads,
-} from './following/payloads.js'
+import { dropAbandonedPayloads, dropPayloads, dropReplacedPayloads } from './following/payloads.js'
 import {
   createReplica,
   onOuterApplied,
@@ -76,13 +71,6 @@ import { revocationsIn } from './ledger/tickets.js'
 import type { PeerSetup, PeerState } from './state.js'
 import { change, changeWorker, emit, report, type StepContext, sendToLeader } from './step-context.js'
 import { onAggregated } from './teams/heading.js'
-import {
-  advanceUpperRound,
-  onReportFailed,
-  onReportMade,
-  onUpperFinished,
-  onUpperRound,
-} from './upper/rounds.js'
 import { onValidated, onValidationFailed, reportLatestLoss, validateIfDue } from './validation/measuring.js'
 
 export function createPeer(setup: PeerSetup): PeerState {
@@ -217,8 +205,7 @@ function handleEvent(ctx: StepContext, event: PeerEvent): void {
     case 'payload-held':
       onPayloadHeld(ctx, event.payload)
       // The entry that named the payload may have been discarded during the download.
-      dropStrayPayloads(ctx, [event.payload])
-      return advanceUpperRound(ctx)
+      return dropPayloads(ctx, [event.payload])
     case 'payload-failed':
       return onPayloadFailed(ctx, event.payload)
     case 'snapshot-saved':
@@ -295,15 +282,6 @@ function handleEvent(ctx: StepContext, event: PeerEvent): void {
     case 'validation-failed':
       onValidationFailed(ctx, event.version, event.reason)
       return afterValidation(ctx)
-    case 'upper-round':
-      return onUpperRound(ctx, event)
-    case 'upper-finished':
-      onUpperFinished(ctx, event)
-      return concludeIfReady(ctx)
-    case 'report-made':
-      return onReportMade(ctx, event.manifest)
-    case 'report-failed':
-      return onReportFailed(ctx, event.round, event.reason)
     case 'moved':
       return onAddressesChanged(ctx, event.addresses)
     case 'pause-requested':
@@ -339,7 +317,7 @@ function onStarted(
   change(ctx, { ready: true, heardLeaderAt: ctx.at, beganAt, restored: holding })
   addPending(ctx, holding, null)
   if (apart != null) restoreApart(ctx, apart)
-  if (!setup.isUpper) shutOut(ctx, setup.revokedBefore ?? [])
+  shutOut(ctx, setup.revokedBefore ?? [])
   emit(ctx, { type: 'subscribe', topic: { kind: 'assignments', cluster: setup.self.cluster } })
   if (replica !== null) {
     emit(ctx, { type: 'subscribe', topic: { kind: 'ledger' } })

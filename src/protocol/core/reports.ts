@@ -44,7 +44,7 @@ export interface Tuned {
   readonly reason: string
 }
 
-/** A cluster of a run without a hierarchy, as its leader sees it. */
+/** A cluster, as its leader sees it. */
 export interface ClusterRow {
   readonly cluster: string
   /** The number of machines that are present. In a large run, `machines` names only the first few. */
@@ -226,7 +226,6 @@ export type Report =
       readonly voters?: readonly string[]
       readonly validated?: { readonly version: number; readonly loss: number }
     }
-  /** The clusters of a run without a hierarchy. */
   | { readonly type: 'clusters'; readonly clusters: readonly ClusterRow[] }
   /** This peer stops because the user of the peer named `by` has stopped the run on all machines. */
   | { readonly type: 'run-stopped'; readonly by: string }
@@ -311,22 +310,6 @@ export type Report =
       readonly of?: number
     }
   | ({ readonly type: 'rejoined' } & Rejoined)
-  /** A cluster reported its progress to the upper swarm. */
-  | {
-      readonly type: 'reported'
-      readonly round: AssignmentId
-      readonly contributions: number
-      readonly bytes: number
-      readonly norm: number
-    }
-  /** A cluster started its next round in the upper swarm. */
-  | {
-      readonly type: 'merged'
-      readonly version: Version
-      readonly round: AssignmentId
-      /** Version of the upper swarm whose theta was merged; null if there was no newer one. */
-      readonly above: Version | null
-    }
   | {
       readonly type: 'expired'
       readonly assignment: AssignmentId
@@ -487,8 +470,6 @@ export type Report =
 export type EventRecord = Report & {
   readonly time: string
   readonly peer: string
-  /** The cluster whose swarm the record is about, in a hierarchical run; absent for the run itself. */
-  readonly swarm?: string
   /**
    * Set if the record may quote or name a private dataset. It then goes only to the terminal, not to the log or page.
    */

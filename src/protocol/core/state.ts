@@ -16,9 +16,9 @@ import type { RunConfig } from '../swarmfile/run-schema.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
 import type { Revocation } from '../wire/fields.js'
 import type { WorkApart } from './apart/state.js'
-import type { HardState, Model } from './events.js'
+import type { HardState } from './events.js'
 import type { LeaderState } from './leader-state.js'
-import type { Assignment, Entry, InvitationUsed, OuterEntry, Role, Team } from './ledger/entries.js'
+import type { Assignment, Entry, EntryOf, InvitationUsed, Role, Team } from './ledger/entries.js'
 import type { Configuration, LedgerState } from './ledger/ledger.js'
 import type { Log } from './ledger/log.js'
 import type { Rejoined } from './ledger/manifest.js'
@@ -94,8 +94,6 @@ export interface PeerSetup {
   readonly examples?: number
   /** Set if the run's result is its last version, so that a rising validation loss is no reason to warn or to stop. */
   readonly isLastResult?: boolean
-  /** True in an upper swarm, whose workers are whole clusters. */
-  readonly isUpper?: boolean
   /** Set if no user could start a missing peer, as in a simulation. The wait for `startPeers` is then limited. */
   readonly isUnattended?: boolean
   /** What a replica holds before its first event: the initial state of a new run, or what was on disk. */
@@ -128,7 +126,7 @@ export interface Arrival {
 
 /** A pending outer step: a committed entry that changes theta, and the ledger state after it. */
 export interface OuterStep {
-  readonly entry: OuterEntry
+  readonly entry: EntryOf<'apply'>
   readonly ledger: LedgerState
 }
 
@@ -319,14 +317,11 @@ export interface Campaign {
   readonly granted: readonly PeerId[]
 }
 
-/** The download of the newest announced version of the model, by a peer that does not hold its outer state. */
-export interface ModelDownload extends Model {
+/** The download of the newest version by a peer that is ending or leaving, and does not hold the outer state. */
+export interface ModelDownload {
+  readonly version: Version
+  readonly digest: Hash
   readonly phase: 'fetching' | 'held' | 'missed'
-  /** Whether this version was announced while the run was ending or this peer was leaving. No newer one is awaited. */
-  readonly isLast: boolean
-  readonly askedAt: number
-  /** No newer version is fetched before this time while the run is in progress. */
-  readonly nextFetchAt: number
 }
 
 /** Raft's state, except for the log, which is in `replica`. */

@@ -26,14 +26,13 @@ export function changeLead(ctx: StepContext, changes: Partial<LeaderState>): voi
 }
 
 const leaderUpdater =
-  <Group extends 'rounds' | 'times' | 'sites' | 'upper' | 'ending' | 'broadcast' | 'watch'>(group: Group) =>
+  <Group extends 'rounds' | 'times' | 'sites' | 'ending' | 'broadcast' | 'watch'>(group: Group) =>
   (ctx: StepContext, changes: Partial<LeaderState[Group]>): void =>
     changeLead(ctx, { [group]: { ...ctx.state.lead?.[group], ...changes } })
 
 export const changeRounds = leaderUpdater('rounds')
 export const changeTimes = leaderUpdater('times')
 export const changeSites = leaderUpdater('sites')
-export const changeUpper = leaderUpdater('upper')
 export const changeEnding = leaderUpdater('ending')
 export const changeBroadcast = leaderUpdater('broadcast')
 export const changeWatch = leaderUpdater('watch')

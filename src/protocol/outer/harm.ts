@@ -35,9 +35,9 @@ const significance = 2
 /** Fewer would agree by chance as often as by training. */
 const minParameters = 256
 
-/** The table of features says where contributions cannot be compared, and clusters have judged their workers. */
-export const isWatched = (run: RunConfig, parameters: number, isUpper = false): boolean =>
-  !isUpper && allows(run, 'probes') && parameters >= minParameters
+/** The table of features says where contributions cannot be compared. */
+export const isWatched = (run: RunConfig, parameters: number): boolean =>
+  allows(run, 'probes') && parameters >= minParameters
 
 /** Longer rounds average out more noise: the cosine grows with about the cube root of the steps on either side. */
 const perStep = ({ cosine, steps }: Comparison): number => cosine / Math.cbrt(steps)

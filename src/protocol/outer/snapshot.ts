@@ -3,18 +3,17 @@
 
 import type { Hash, Sha256, Version } from '../../base/ids.js'
 import { UserError } from '../../base/user-error.js'
-import type { ApplyEntry, OuterBody } from '../core/ledger/entries.js'
+import type { ApplyEntry } from '../core/ledger/entries.js'
 import type { LedgerState } from '../core/ledger/ledger.js'
 import type { OuterConfig, RunConfig } from '../swarmfile/run-schema.js'
 import { digestVector } from '../vectors/digest.js'
 import { firstNonFinite } from '../vectors/vector.js'
 import { baseIn, basesOf, compensated, withBases } from './delay-compensation.js'
 import { applyToFragment, fragmentCount, type WholeState, wholeOf } from './fragments.js'
-import { merge, mergedSlot } from './merge.js'
 import { initialState, optimizerFor, optimizerIn } from './optimizer.js'
 
 /** Settings that determine outer steps. */
-export type OuterRules = Pick<RunConfig, 'outer' | 'hierarchy' | 'fragments'>
+export type OuterRules = Pick<RunConfig, 'outer' | 'fragments'>
 
 /** Digests with which peers compare what they hold at a version. */
 export interface StateDigests {
@@ -79,32 +78,29 @@ export function digestsOf(
 export function firstSnapshot(
   theta: Float32Array,
   ledger: LedgerState,
-  { outer, hierarchy, fragments }: OuterRules,
+  { outer, fragments }: OuterRules,
   sha256: Sha256,
 ): Snapshot {
   const first = initialState(theta, optimizerIn(outer))
-  const { slots, ...rest } = wholeOf(first, fragmentCount({ fragments }))
-  const all = hierarchy === undefined ? slots : { ...slots, [mergedSlot]: theta.slice() }
-  return snapshotOf({ ...rest, slots: all }, ledger, sha256)
+  return snapshotOf(wholeOf(first, fragmentCount({ fragments })), ledger, sha256)
 }
 
 /**
  * Takes the outer step of a committed entry.
  *
  * @param ledger state after the entry
- * @param vectors contents of the entry's payloads in order, as flat arrays; for `apply`, the pseudo-gradient
- * of its fragment
+ * @param g the pseudo-gradient of the entry's fragment
  * @throws VersionBroken if the result is not finite
  */
 export function nextSnapshot(
   before: Snapshot,
-  entry: OuterBody,
+  entry: ApplyEntry,
   ledger: LedgerState,
-  vectors: readonly Float32Array[],
+  g: Float32Array,
   rules: OuterRules,
   sha256: Sha256,
 ): Snapshot {
-  const outer = outerStep(before.outer, entry, ledger, vectors, rules)
+  const outer = apply(before.outer, entry, ledger, g, rules.outer)
   checkFinite(outer, ledger.version)
   return snapshotOf(outer, ledger, sha256)
 }
@@ -112,21 +108,6 @@ export function nextSnapshot(
 /** @param learningRate set by the ledger for this step; defaults to that of the run */
 export function optionsAt(outer: OuterConfig, learningRate = outer.learningRate): OuterConfig {
   return { ...outer, learningRate }
-}
-
-function outerStep(
-  state: WholeState,
-  entry: OuterBody,
-  ledger: LedgerState,
-  [first, sent = null]: readonly (Float32Array | null)[],
-  { outer, hierarchy }: OuterRules,
-): WholeState {
-  if (first === null || first === undefined)
-    throw new Error(`version ${entry.version} is missing its payload`)
-  if (entry.kind === 'apply') return apply(state, entry, ledger, first, outer)
-  if (hierarchy === undefined)
-    throw new Error(`version ${entry.version} is a merge, but this run has no upper swarm`)
-  return merge(state, first, sent, entry.afresh ? { ...hierarchy, carry: false } : hierarchy)
 }
 
 function apply(

@@ -17,9 +17,9 @@ export const settingsByName = {
 
 const givenScalars = [...Object.keys(settingsByName), 't']
 
-/** Every rule has the scalar `weight`, and the state of a cluster has the slot `merged`. */
+/** Every rule has the scalar `weight`. */
 export const isReserved = (name: string): boolean =>
-  ['theta', 'g', 'weight', 'merged', ...givenScalars].includes(name) || isFunction(name)
+  ['theta', 'g', 'weight', ...givenScalars].includes(name) || isFunction(name)
 
 export interface UserRule {
   readonly rule: Rule

@@ -57,8 +57,6 @@ export interface Admission {
   readonly genesis: string
   readonly leader: PeerId | null
   readonly leaderAddresses: readonly string[]
-  /** The cluster of the admitting peer, in runs whose clusters are swarms of their own. */
-  readonly cluster?: string
   /** Proves that the admitting peer is a member too. */
   readonly credential: Credential
   /** A new certificate chain for the admitted peer, if it came with an invitation or a longer chain. */

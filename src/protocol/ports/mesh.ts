@@ -2,14 +2,14 @@
 // topics, and bulk data by name. The sender is identified by the connection or by a signature.
 
 import type { Hash, PeerId, RunId, Version } from '../../base/ids.js'
-import type { Address, Channel, Manifest, Message, Topic } from '../core/messages.js'
+import type { Address, Manifest, Message, Topic } from '../core/messages.js'
 import type { Cursor } from '../inner/token-stream.js'
 import type { LinkEnd } from '../swarmfile/link-queues.js'
 import type { StepMessage } from '../wire/shared-steps.js'
 import type { Refusal } from './admission.js'
 import type { HistoryAnswer, HistoryRequest, HistorySource } from './history.js'
 import type { AddressSource, Attempt, PeerPath } from './paths.js'
-import type { Placement, PlacementRequest, PlacementSource, Referral } from './placement.js'
+import type { Newcomer, Placement, PlacementSource, Referral } from './placement.js'
 import type { BriefRequest, PeerStatus, StatusSource } from './status.js'
 
 /** The first message on a new connection, before the peer knows the run or is known in it. */
@@ -26,8 +26,6 @@ export type HelloAnswer =
       readonly genesis: string
       readonly leader: PeerId | null
       readonly leaderAddresses: readonly string[]
-      /** Cluster of the answering peer, in hierarchical runs. */
-      readonly cluster?: string
     }
   | {
       readonly accepted: false
@@ -48,9 +46,9 @@ export type JoinAnswer = HelloAnswer & {
 /** What can be fetched over a direct stream. */
 export type BulkName =
   /** Parameters of a version: fp32, little-endian, flat. */
-  | { readonly kind: 'theta'; readonly version: Version; readonly swarm?: string }
+  | { readonly kind: 'theta'; readonly version: Version }
   /** A snapshot: the state of the ledger and the complete outer state at a version. */
-  | { readonly kind: 'snapshot'; readonly version: Version; readonly swarm?: string }
+  | { readonly kind: 'snapshot'; readonly version: Version }
   /** A contribution's payload. */
   | { readonly kind: 'payload'; readonly hash: Hash }
   /** The run's corpus as 16-bit little-endian token ids, with the validation set at the end. */
@@ -151,19 +149,19 @@ export class NoSubscribers extends Error {
 }
 
 export interface MeshHandlers {
-  message(from: PeerId, message: Message, channel: Channel): void
+  message(from: PeerId, message: Message): void
   /**
    * Whether a contribution with this manifest is plausible. If not, no memory is allocated for it, and
    * it is reported as incomplete.
    */
-  fits(manifest: Manifest, swarm: string | null): boolean
+  fits(manifest: Manifest): boolean
   /** Called for a contribution whose chunks have all arrived and match the hashes in its manifest. */
-  contribution(from: PeerId, manifest: Manifest, payload: Uint8Array, swarm: string | null): void
+  contribution(from: PeerId, manifest: Manifest, payload: Uint8Array): void
   /**
    * Called for a contribution whose chunks did not all arrive by gossip in time, so that
    * it has to be fetched.
    */
-  incomplete(from: PeerId, manifest: Manifest, swarm: string | null): void
+  incomplete(from: PeerId, manifest: Manifest): void
   connected(peer: PeerId): void
   disconnected(peer: PeerId): void
   /** Called when data was dropped because it was malformed, oversized, forged or from another run. */
@@ -172,6 +170,12 @@ export interface MeshHandlers {
   /** Called about once a second, and at the end, for downloads that take more than a second. */
   transferring(what: string, progress: FetchProgress): void
 }
+
+/** A peer in its run, as seen by the network. */
+export type RunHandlers = Pick<
+  MeshHandlers,
+  'message' | 'fits' | 'contribution' | 'incomplete' | 'connected' | 'disconnected'
+>
 
 /** Carries the messages of shared steps, directly from one member of the run to another. */
 export interface StepChannel {
@@ -219,22 +223,16 @@ export interface Mesh {
    * Queues a control message, split if it is too large. Returns false if the peer is not connected or its
    * bounded queue is full.
    */
-  send(peer: PeerId, message: Message, channel?: Channel): boolean
-  /** @param swarm the cluster whose swarm is meant; by default the only swarm, or the upper one */
-  subscribe(topic: Topic, swarm?: string | null): void
-  unsubscribe(topic: Topic, swarm?: string | null): void
-  publish(topic: Topic, message: Message, swarm?: string | null): void
+  send(peer: PeerId, message: Message): boolean
+  subscribe(topic: Topic): void
+  unsubscribe(topic: Topic): void
+  publish(topic: Topic, message: Message): void
   /**
    * Publishes a contribution in paced chunks on a gradients topic. Resolves when the last chunk has been
    * sent to all subscribers except those that are much slower than the rest, which receive it later. Rejects
    * with NobodyListens if there are no subscribers.
    */
-  publishContribution(
-    topic: Topic,
-    manifest: Manifest,
-    payload: Uint8Array,
-    swarm?: string | null,
-  ): Promise<void>
+  publishContribution(topic: Topic, manifest: Manifest, payload: Uint8Array): Promise<void>
   /**
    * Whether this payload is arriving by gossip: it was announced, but is neither
    * complete nor reported as `incomplete`.
@@ -289,7 +287,7 @@ export interface Mesh {
   askForRelayCandidates(peer: PeerId): Promise<readonly Address[]>
   tellRelayCandidates(source: () => readonly Address[]): void
   /** Asks a connected peer of the run where this one belongs. */
-  askPlacement(peer: PeerId, request: PlacementRequest): Promise<Placement | Referral>
+  askPlacement(peer: PeerId, request: Newcomer): Promise<Placement | Referral>
   tellPlacement(source: PlacementSource): void
   /** Whether a peer proves its identity at one of exactly these addresses. */
   answersAt(peer: PeerId, addresses: readonly string[], stop: AbortSignal): Promise<boolean>

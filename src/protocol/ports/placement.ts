@@ -3,7 +3,6 @@ import type { PeerId } from '../../base/ids.js'
 
 /** A peer that is about to join a run in which each cluster acts as one worker. */
 export interface Newcomer {
-  readonly kind: 'group'
   readonly name: string
   /** Null until its user or a leader has named one. */
   readonly cluster: string | null
@@ -16,11 +15,6 @@ export interface Newcomer {
   readonly tried: readonly PeerId[]
 }
 
-/** With `found`, a peer of a hierarchical run offers to found the swarm of its cluster, or says that a leader has let it. */
-export type PlacementRequest =
-  | Newcomer
-  | { readonly kind: 'found'; readonly cluster: string; readonly isGranted?: true }
-
 export interface PlacedPeer {
   readonly id: PeerId
   readonly name: string
@@ -32,7 +26,7 @@ export type Placement =
   /** These peers may be on the newcomer's network, or on another that uses the same addresses. */
   | { readonly kind: 'candidates'; readonly peers: readonly PlacedPeer[] }
   | { readonly kind: 'granted'; readonly cluster: string }
-  /** Another peer founds that swarm, or has done so. To a peer that announces its place: the ledger has it now. */
+  /** To a peer that announces its place: the ledger has it now. */
   | { readonly kind: 'taken' }
 
 /** The answer of a peer that cannot decide. */
@@ -42,7 +36,7 @@ export interface Referral {
   readonly leaderAddresses: readonly string[]
 }
 
-export type PlacementSource = (from: PeerId, request: PlacementRequest) => Placement | Referral
+export type PlacementSource = (from: PeerId, request: Newcomer) => Placement | Referral
 
 /** Most peers in an answer, and so the most that a newcomer dials at once. */
 export const maxCandidates = 16

@@ -43,27 +43,6 @@ const onlyReported = 'a faulty worker is only reported, and only if it opposes t
 const otherLimit = 'replace it with another limit, as in --set run.stop=null --set run.stop.minutes=60'
 
 export const features = table({
-  hierarchy: {
-    name: 'a hierarchy',
-    key: 'hierarchy',
-    refuses: {
-      ...partialStart,
-      ...each(
-        ['steps', 'tokens', 'epochs'],
-        'the upper swarm counts the reports of clusters, not their steps',
-      ),
-      recipe: 'the recipe needs one leader that sees every worker and the end of the run',
-      fragments: 'a cluster computes its reports from all parameters',
-      apart: 'clusters always wait for their leader',
-      holders: 'each cluster has its own model',
-      aggregate: 'each cluster already reports as one worker',
-    },
-    disables: { best: "not every peer sees the run's versions" },
-    reduces: {
-      ahead: 'only workers train ahead, not whole clusters',
-      probes: 'workers are probed within their cluster, but the reports of clusters are not checked',
-    },
-  },
   recipe: { name: 'the recipe', key: 'recipe', when: ['auto'] },
   private: {
     name: 'private data',
@@ -74,7 +53,6 @@ export const features = table({
     refuses: {
       ...each(['split', 'overlap'], untimed.split),
       ...each(['validator', 'judgedMerge', 'autoMerge'], 'no site can validate for the others'),
-      hierarchy: 'a hierarchy divides one dataset among its clusters',
       classifier: 'sites can only train language models',
       gradient: 'the data of a single batch can be recovered from its gradient',
       ahead: "rounds would be assigned before a site's share is known",
@@ -94,7 +72,6 @@ export const features = table({
       ...each(['gradient', 'muon', 'pull', 'sharedSteps'], 'your program has its own optimizer'),
       ...each(['apart', 'validator'], 'skein has no data to evaluate your model on'),
       ...each(['tokens', 'epochs'], 'skein can count only the steps of your program (run.stop.steps)'),
-      hierarchy: 'a group of GPUs already acts as one peer',
       private: 'your program never sends its data anyway',
       corpus: 'your program reads its own data',
       tabs,
@@ -114,7 +91,6 @@ export const features = table({
         ['split', 'overlap', 'replay', 'muon', 'baseBits'],
         "only skein's own architectures support it",
       ),
-      hierarchy: 'a group of GPUs already acts as one peer',
       tabs,
     },
   },

@@ -127,8 +127,6 @@ const genesisSchema = z.strictObject({
     .describe('What the recipe planned. Without it, the learning rate stays as it is.'),
   data: dataManifestSchema,
   clusters: z.array(clusterSchema).min(1),
-  /** In hierarchical runs, the name of the peer that founds each cluster's swarm. */
-  heads: z.record(z.string(), z.string()).optional(),
   warmStart: contentSchema
     .optional()
     .describe('Digest of the initial parameters, unless they are drawn from the seed.'),
@@ -212,11 +210,7 @@ export const originOf = (genesis: Genesis, sha256: Sha256): RunId =>
 
 /** A federated run takes new data without a new stage. */
 export const canHaveStages = ({ run, warmStart }: Genesis): boolean =>
-  warmStart !== undefined &&
-  run.membership === 'ticket' &&
-  run.hierarchy === undefined &&
-  !isPrivate(run) &&
-  !isExternal(run)
+  warmStart !== undefined && run.membership === 'ticket' && !isPrivate(run) && !isExternal(run)
 
 export const stageOf = ({ continues }: Pick<Genesis, 'continues'>): number => continues?.stage ?? 1
 
@@ -245,8 +239,7 @@ export const compareStages = (a: Staged, b: Staged): number =>
 export function whyNoGroup(run: Genesis['run']): string | null {
   if (isPrivate(run)) return 'it is federated, so every machine has to bring private data'
   if (isLoop(run) || run.model.module !== undefined) return "it needs the founder's own code on every machine"
-  if (run.membership === 'open') return 'it is open to everyone, without tickets'
-  return run.hierarchy === undefined ? null : 'it is hierarchical'
+  return run.membership === 'open' ? 'it is open to everyone, without tickets' : null
 }
 
 /**

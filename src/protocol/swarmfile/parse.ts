@@ -50,7 +50,7 @@ export function checked(written: unknown): {
   const swarm: SwarmFile = {
     ...parsed.data,
     run,
-    ...((run.recipe ?? run.hierarchy ?? group(outer).bufferSize) === undefined && { fitsBufferSize: true }),
+    ...((run.recipe ?? group(outer).bufferSize) === undefined && { fitsBufferSize: true }),
     ...(group(data).corpus === 'builtin' && { asksForBuiltin: true }),
   }
   return { swarm, problems }

@@ -41,7 +41,7 @@ export const outerSchema = z.strictObject({
   bufferSize: count
     .default(4)
     .describe(
-      'N in Alg. 3: contributions per momentum update, or per step if the optimizer steps on their mean. Unless it is set, a flat run takes the number of its workers.',
+      'N in Alg. 3: contributions per momentum update, or per step if the optimizer steps on their mean. Unless it is set, a run takes the number of its workers.',
     ),
   activation: z.number().nonnegative().default(0).describe('c in Alg. 3, between 0 and 1/N.'),
   staleness: z
@@ -63,37 +63,6 @@ export const outerSchema = z.strictObject({
     .describe(
       'lambda in delay compensation: `g + lambda * g * g * (theta - theta_start)`. Replicas then keep every theta that an unfinished round started from.',
     ),
-})
-
-/** Each cluster is a swarm of its own and a worker of the upper swarm (HALoS, arXiv 2506.04531). */
-export const hierarchySchema = z.strictObject({
-  contributions: count
-    .default(6)
-    .describe(
-      'K: number of contributions that a cluster collects from its workers before it reports to the upper swarm.',
-    ),
-  alpha: z
-    .number()
-    .gt(0)
-    .max(1)
-    .default(0.25)
-    .describe("Weight of the upper swarm's theta when a cluster merges it into its own."),
-  carry: z
-    .boolean()
-    .default(true)
-    .describe(
-      'Whether progress that a cluster makes while a report is in transit is included in the next report. `false` is the published rule, which discards it.',
-    ),
-  codec: z
-    .enum(codecNames)
-    .default('fp32')
-    .describe('Compression of reports. With `carry`, the compression error is included in the next report.'),
-  replicas: count
-    .default(3)
-    .describe('Number of peers that hold the outer state of the upper swarm and vote in it.'),
-  outer: outerSchema
-    .prefault({ momentum: 0.5 })
-    .describe('Outer optimizer of the upper swarm, where each contribution is the report of a cluster.'),
 })
 
 const validationSchema = z.strictObject({
@@ -189,7 +158,7 @@ export const runSchema = z.strictObject({
     .transform((recipe) => (recipe === 'auto' ? recipe : undefined))
     .optional()
     .describe(
-      'With `auto`, the leader chooses the inner optimizer, the learning rates, the length of rounds and the outer step, and adapts them as workers join and leave. Any of these that the file sets is kept. With `off`, the defaults of this page apply. It is `auto` unless the file sets `outer.method` or `hierarchy`.',
+      'With `auto`, the leader chooses the inner optimizer, the learning rates, the length of rounds and the outer step, and adapts them as workers join and leave. Any of these that the file sets is kept. With `off`, the defaults of this page apply. It is `auto` unless the file sets `outer.method`.',
     ),
   given: z
     .array(z.enum(recipeKeys))
@@ -199,11 +168,6 @@ export const runSchema = z.strictObject({
     ),
   inner: innerSchema.prefault({}),
   outer: outerSchema.prefault({}),
-  hierarchy: hierarchySchema
-    .optional()
-    .describe(
-      'A research feature that makes each cluster a swarm of its own under an upper swarm. By default all peers form a single flat swarm.',
-    ),
   compression: compressionSchema.prefault({}),
   fragments: fragmentsSchema
     .optional()
@@ -257,7 +221,7 @@ export const runSchema = z.strictObject({
   startPeers: count
     .default(1)
     .describe(
-      'Number of workers to wait for before training starts, without a time limit. A simulation begins after 30 s with those present, unless it is federated. A hierarchy waits that long for its clusters instead.',
+      'Number of workers to wait for before training starts, without a time limit. A simulation begins after 30 s with those present, unless it is federated.',
     ),
   replicas: count
     .default(3)
@@ -270,6 +234,5 @@ export const runSchema = z.strictObject({
 })
 
 export type OuterConfig = z.infer<typeof outerSchema>
-export type HierarchyConfig = z.infer<typeof hierarchySchema>
 export type CompressionConfig = z.infer<typeof compressionSchema>
 export type RunConfig = z.infer<typeof runSchema>

@@ -18,13 +18,12 @@ const roundsWithoutLimit = 1_000
  * an upper bound for versions.
  */
 export function scheduledSteps(run: RunConfig, context: number, epochPlan?: EpochPlan): number {
-  const { inner, stop, localSteps, hierarchy } = run
+  const { inner, stop, localSteps } = run
 
   if (inner.scheduleSteps !== undefined) return inner.scheduleSteps
   if (stop.steps !== undefined) return stop.steps
   if (stop.tokens !== undefined) return Math.ceil(stop.tokens / tokensPerStep(inner, context))
   const byEpochs = stepsOfEpochs(stop, epochPlan)
   if (byEpochs !== undefined) return byEpochs
-  // A version of the upper swarm includes this many contributions from each cluster.
-  return (stop.versions ?? roundsWithoutLimit) * localSteps * (hierarchy?.contributions ?? 1)
+  return (stop.versions ?? roundsWithoutLimit) * localSteps
 }

@@ -69,6 +69,8 @@ export const dotted = (path: Path): string => path.join('.')
 
 /** A suggestion for the unknown key at `path`, to follow a semicolon. */
 export function suggestKey(path: Path): string {
+  if (dotted(path) === 'run.hierarchy')
+    return 'all peers are one swarm: remove it and set run.outer.aggregate: true, so that each cluster sends one average'
   const word = String(path.at(-1))
   const siblings = keysAt(path.slice(0, -1))
   const near = nearest(word, siblings)

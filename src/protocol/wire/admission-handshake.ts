@@ -3,7 +3,7 @@ import * as z from 'zod'
 import type { Admission, Credential, Refusal } from '../ports/admission.js'
 import { bytesOf, chainSchema, packChain, signatureSchema, unpackChain } from './certificates.js'
 import { CONTROL_CAP_BYTES } from './codec.js'
-import { addressesSchema, exactly, name, peerIdSchema, revocationsSchema } from './fields.js'
+import { addressesSchema, exactly, peerIdSchema, revocationsSchema } from './fields.js'
 
 const signSchema = bytesOf(32)
 const clock = z.int().nonnegative()
@@ -38,7 +38,6 @@ const admissionSchema = z
     genesis: z.string().max(CONTROL_CAP_BYTES),
     leader: peerIdSchema.nullable(),
     leaderAddresses: addressesSchema,
-    cluster: name.optional(),
     credential: credentialSchema,
     membership: chainSchema.transform(unpackChain).nullable(),
     revoked: revocationsSchema.optional(),
@@ -58,7 +57,7 @@ export const packAdmission = ({ credential, membership, ...rest }: Admission) =>
   },
 })
 
-/** The longest way to a leader: from a peer that is starting, by a member and its cluster's leader, with one to spare. */
+/** The longest way to a leader: from a peer that is starting, by a member, with two to spare. */
 export const MAX_TICKET_HOPS = 4
 
 export const ticketQuerySchema = z.strictObject({

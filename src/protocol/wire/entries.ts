@@ -19,7 +19,6 @@ import { stintsSchema } from './apart.js'
 import {
   addressesSchema,
   assignmentIdSchema,
-  closedSchema,
   entryText,
   exactly,
   hashSchema,
@@ -33,7 +32,6 @@ import {
   votersSchema,
   whole,
 } from './fields.js'
-import { manifestSchema } from './manifest.js'
 import { sharingSchema } from './shared-steps.js'
 import { siteDatasetSchema, siteLossesSchema } from './sites.js'
 import { bookmarkSchema, streamOrderSchema } from './stream.js'
@@ -223,8 +221,6 @@ const entrySchemas = [
   }),
   // Gives a machine one of the limited uses of an invitation. No member serves it anything before this is committed.
   entry('redeem', { invitation: peerIdSchema, peer: peerIdSchema }),
-  // Closes tickets in the upper swarm, which confirms them all, but does not know who came with which.
-  entry('close', { tickets: closedSchema }),
   // Admits a peer to the run.
   entry('admit', {
     peer: peerIdSchema,
@@ -314,22 +310,6 @@ const entrySchemas = [
     candidate: z.strictObject({ digest: hashSchema, examples: index }).optional(),
     /** The sites' losses in a federated run. `loss` is their mean. */
     homes: siteLossesSchema.optional(),
-  }),
-  // Records the contribution that a cluster sends to the upper swarm. Replicas store its payload, so that any later
-  // leader of the cluster sends the same contribution.
-  entry('report', { manifest: manifestSchema }),
-  // Starts a cluster's round in the upper swarm, and merges that round's base version into the cluster's theta.
-  entry('merge', {
-    /** The round in the upper swarm. Its `steps` are the contributions that the cluster collects before it reports. */
-    round: z.strictObject({ id: assignmentIdSchema, base: whole, steps: z.int().positive() }),
-    /** The theta of the round's base version, in fp32; null if that version was merged before. */
-    payload: hashSchema.nullable(),
-    /** The report that the upper swarm has applied since the last merge; null if there was none. */
-    sent: z.strictObject({ payload: hashSchema, codec: z.enum(codecNames) }).nullable(),
-    /** True if the cluster discards its unreported progress, because it cannot tell what the upper swarm has applied. */
-    afresh: z.boolean(),
-    /** The cluster's version after this entry, which is unchanged if nothing is merged. */
-    version: whole,
   }),
   // Replaces the run's stop rule.
   entry('limit', { stop: stopSchema }),

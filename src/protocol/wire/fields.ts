@@ -29,13 +29,9 @@ export const whole = z.int().nonnegative()
 export const index = z.int().positive()
 export const speed = z.number().nonnegative()
 
-/** The id of a peer, or of a cluster in the upper swarm. */
 export const peerIdSchema = z
   .string()
-  .regex(
-    /^([1-9A-HJ-NP-Za-km-z]{46,64}|cluster:[a-zA-Z0-9][a-zA-Z0-9-]{0,31})$/,
-    'not a peer id',
-  ) as unknown as z.ZodType<PeerId>
+  .regex(/^[1-9A-HJ-NP-Za-km-z]{46,64}$/, 'not a peer id') as unknown as z.ZodType<PeerId>
 export const runIdSchema = z
   .string()
   .regex(/^[0-9a-f]{16,64}$/, 'not a run id') as unknown as z.ZodType<RunId>
@@ -70,8 +66,6 @@ export type Revocation = Parsed<typeof revocationSchema>
 export const revocationSchema = z.strictObject({ who: peerIdSchema, alone: z.literal(true).optional() })
 /** Maximum number of revocations in one message, at up to 66 bytes each. */
 export const MAX_REVOKED = 256
-/** Closed tickets, by the key of the invitation or the id of the peer that signed it. */
-export const closedSchema = z.array(peerIdSchema).max(MAX_REVOKED).readonly()
 export const revocationsSchema = z.array(revocationSchema).max(MAX_REVOKED).readonly()
 
 export const votersSchema = z.array(peerIdSchema).min(1).max(MAX_VOTERS).readonly()

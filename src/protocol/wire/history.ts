@@ -67,8 +67,6 @@ const fields = {
     lossBefore: optional,
   },
   expired: { assignment, worker: name, reason },
-  reported: { round: assignment, contributions: whole, bytes: whole, norm: number },
-  merged: { version, round: assignment, above: nullable },
   tuned: { index: whole, ...tunedSchema.shape },
   outlook: peerStatusSchema.shape.outlook.unwrap().shape,
   'stop-rule': { stop: stopSchema },
@@ -111,7 +109,7 @@ const fields = {
   [Type in RunRecord['type']]?: Record<Exclude<keyof RecordOf<Type>, keyof EventRecord>, z.ZodType>
 }
 
-const common = { time: z.iso.datetime(), peer: name, swarm: name.optional(), type: string }
+const common = { time: z.iso.datetime(), peer: name, type: string }
 const schemas = new Map<unknown, z.ZodType>(
   Object.entries(fields).map(([type, own]) => [type, z.object({ ...common, ...own })]),
 )

@@ -12,7 +12,6 @@ import { entrySchema } from './entries.js'
 import {
   addressesSchema,
   assignmentIdSchema,
-  closedSchema,
   exactly,
   hashSchema,
   index,
@@ -112,8 +111,6 @@ const fromLeader = [
   // Announces a version, with the digests of theta alone (`digest`) and of the whole outer state (`stateDigest`).
   // At the end of a run it is also sent directly to a worker, to name the final version.
   fenced('version', { version: whole, digest: hashSchema, stateDigest: hashSchema }),
-  // Tells a cluster's peers the newest version of the upper swarm that their leader holds, or 0 if it holds none.
-  fenced('model', { version: whole, digest: hashSchema }),
   // Names the best version at the end of a run. The receiver saves it, and answers with `kept`.
   fenced('best', {
     best: exactly<Candidate>()(z.strictObject({ version: index, loss: z.number(), digest: hashSchema })),
@@ -198,13 +195,11 @@ const toLeader = [
   message('leave', { reason: text }),
   // A replica asks the leader to revoke a peer, or an invitation and all who joined by it. `who` is the id or the key.
   message('shut-out', { who: peerIdSchema, reason: text }),
-  // A cluster tells the upper leader which tickets its revocations have closed.
-  message('closed', { tickets: closedSchema }),
   // A replica asks the leader to replace the run's stop rule.
   message('ask-limit', { stop: stopSchema }),
   // A replica lists the other replicas that it is connected to, whenever they change.
   message('reaches', { peers: z.array(peerIdSchema).max(MAX_REPLICAS).readonly() }),
-  // Reports a member's totals at the end of a run. A cluster's speaker reports the totals of the whole cluster.
+  // Reports a member's totals at the end of a run.
   message('farewell', {
     /** The share of wall-clock time spent in local steps. */
     utilisation: amount,
@@ -212,8 +207,6 @@ const toLeader = [
     emulated: amount,
     bytesSent: z.record(z.string().max(64), amount).readonly(),
     interClusterBytes: amount,
-    /** The local steps applied in a cluster. Its speaker sends them because the upper swarm only counts contributions. */
-    steps: whole.optional(),
   }),
 ] as const
 

@@ -24,7 +24,6 @@ export const helloAnswerSchema = exactly<HelloAnswer>()(
       genesis: longText,
       leader: peerIdSchema.nullable(),
       leaderAddresses: addressesSchema,
-      cluster: name.optional(),
     }),
     z.strictObject({ accepted: z.literal(false), reason: longText, later: z.boolean() }),
   ]),
@@ -32,8 +31,8 @@ export const helloAnswerSchema = exactly<HelloAnswer>()(
 
 export const bulkNameSchema = exactly<BulkName>()(
   z.discriminatedUnion('kind', [
-    z.strictObject({ kind: z.literal('theta'), version: whole, swarm: name.optional() }),
-    z.strictObject({ kind: z.literal('snapshot'), version: whole, swarm: name.optional() }),
+    z.strictObject({ kind: z.literal('theta'), version: whole }),
+    z.strictObject({ kind: z.literal('snapshot'), version: whole }),
     z.strictObject({ kind: z.literal('payload'), hash: hashSchema }),
     z.strictObject({ kind: z.literal('corpus') }),
     z.strictObject({ kind: z.literal('shard'), shard: whole }),

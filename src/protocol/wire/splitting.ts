@@ -1,6 +1,6 @@
 // Splits a message that is too large for one frame into equivalent smaller ones.
 import type { RunId } from '../../base/ids.js'
-import { type Address, type Append, type Channel, type Message, mainChannel } from '../core/messages.js'
+import type { Address, Append, Message } from '../core/messages.js'
 import { CONTROL_CAP_BYTES } from './codec.js'
 import { seal } from './envelope.js'
 
@@ -10,15 +10,11 @@ import { seal } from './envelope.js'
  *
  * @throws RangeError if the message is too large and cannot be split
  */
-export function sealedFrames(
-  run: RunId,
-  message: Message,
-  channel: Channel = mainChannel,
-): readonly Uint8Array[] {
-  const bytes = seal(run, message, channel)
+export function sealedFrames(run: RunId, message: Message): readonly Uint8Array[] {
+  const bytes = seal(run, message)
   if (bytes.byteLength <= CONTROL_CAP_BYTES) return [bytes]
   const parts = split(message)
-  if (parts !== null) return parts.flatMap((part) => sealedFrames(run, part, channel))
+  if (parts !== null) return parts.flatMap((part) => sealedFrames(run, part))
   throw new RangeError(
     `A ${message.type} message of ${bytes.byteLength} bytes: at most ${CONTROL_CAP_BYTES} can be sent; split it.`,
   )

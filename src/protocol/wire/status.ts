@@ -8,7 +8,6 @@ import { measuredSchema } from './apart.js'
 import { tuningSchema } from './entries.js'
 import {
   addressesSchema,
-  assignmentIdSchema,
   entryText,
   exactly,
   name,
@@ -27,8 +26,6 @@ export const MAX_STATUS_REVOKED = 40
 export const MAX_STATUS_DOUBTED = 8
 /** Maximum number of paths in one status. */
 export const MAX_STATUS_PATHS = 100
-/** Maximum number of clusters in one status. */
-export const MAX_STATUS_CLUSTERS = 40
 
 /** Maximum number of rows in the table of clusters, which every member keeps asking for, and of machines named in it. */
 export const MAX_CLUSTER_ROWS = 12
@@ -54,68 +51,6 @@ export type NamedPeer = Parsed<typeof namedSchema>
 const namedSchema = z.strictObject({ name, id: peerIdSchema })
 
 const votersSchema = z.array(namedSchema).max(16).readonly()
-
-/** The state of one swarm, as known to a peer. */
-export type SwarmStatus = Parsed<typeof swarmSchema>
-const swarmSchema = z.strictObject({
-  /** The recovery generation, which counts forced recoveries. */
-  epoch: whole,
-  term: whole,
-  /** Null while no leader is known. */
-  leader: namedSchema.nullable(),
-  /** Why the leader leads, in words, if this peer or its log knows. */
-  leads: z.string().max(4000).nullable(),
-  /** The voters; null from pure workers, which do not know them. */
-  voters: votersSchema.nullable(),
-  /** The future voters while a change of voters is in progress. */
-  next: votersSchema.nullable(),
-  /** What losing voters would mean, in words. */
-  tolerance: text.nullable(),
-  version: whole,
-  /** Ledger index of the last entry that this peer knows to be committed. */
-  committed: whole,
-  /** Why the run has ended; absent while it continues. */
-  finished: text.optional(),
-  /** Set if it has ended because training could not continue. */
-  failed: z.literal(true).optional(),
-})
-
-/** A cluster as a worker of the upper swarm, and the results of its reports. */
-export type ClusterTotals = Parsed<typeof clusterTotalsSchema>
-const clusterTotalsSchema = z.strictObject({
-  cluster: name,
-  /** Its most recent speaker; null if it has had none. */
-  speaker: namedSchema.nullable(),
-  /** False once the leader of the upper swarm has evicted it. */
-  present: z.boolean(),
-  /** Number of applied reports, and of the contributions that they combine. */
-  reports: whole,
-  contributions: whole,
-  /** The upper version that resulted from its latest applied report; null before the first. */
-  reported: whole.nullable(),
-  /** The upper version that came with its current round, to be merged; null between rounds. */
-  given: whole.nullable(),
-})
-
-/** The upper swarm. From peers that do not hold its outer state, `voters` is null and `clusters` is empty. */
-export type UpperStatus = Parsed<typeof upperSchema>
-const upperSchema = z.strictObject({
-  ...swarmSchema.shape,
-  clusters: z.array(clusterTotalsSchema).max(MAX_STATUS_CLUSTERS).readonly(),
-})
-
-/** The cluster's position relative to the upper swarm, according to the cluster's ledger. */
-export type ClusterStatus = Parsed<typeof clusterStandingSchema>
-const clusterStandingSchema = z.strictObject({
-  /** The upper version whose theta the cluster merged last. */
-  merged: whole,
-  round: assignmentIdSchema.nullable(),
-  /** Contributions collected for the next report, and the number that the round requires. */
-  collected: whole,
-  wanted: whole,
-  /** Whether a report is in transit. */
-  reporting: z.boolean(),
-})
 
 const { innerRate, localSteps, outerRate, momentum, bufferSize, validateEvery, teams } = tuningSchema.shape
 
@@ -181,10 +116,7 @@ const rejoinedSchema = exactly<Rejoined>()(
   z.strictObject({ since: whole, steps: whole, measured: measuredSchema.nullable() }),
 )
 
-/**
- * Content of `peers/NAME/status.json`. In hierarchical runs, the swarm fields
- * describe the peer's own cluster.
- */
+/** Content of `peers/NAME/status.json`. */
 export type PeerStatus = Parsed<typeof peerStatusSchema>
 export const peerStatusSchema = z.strictObject({
   name,
@@ -194,11 +126,26 @@ export const peerStatusSchema = z.strictObject({
   run: runIdSchema,
   /** Time of this status, in ISO format. */
   time: z.string().max(64),
-  ...swarmSchema.shape,
-  /** Null in a flat run. */
-  above: upperSchema.nullable(),
-  /** Null in flat runs, from pure workers, and before the cluster's first round in the upper swarm. */
-  parent: clusterStandingSchema.nullable(),
+  /** The recovery generation, which counts forced recoveries. */
+  epoch: whole,
+  term: whole,
+  /** Null while no leader is known. */
+  leader: namedSchema.nullable(),
+  /** Why the leader leads, in words, if this peer or its log knows. */
+  leads: z.string().max(4000).nullable(),
+  /** The voters; null from pure workers, which do not know them. */
+  voters: votersSchema.nullable(),
+  /** The future voters while a change of voters is in progress. */
+  next: votersSchema.nullable(),
+  /** What losing voters would mean, in words. */
+  tolerance: text.nullable(),
+  version: whole,
+  /** Ledger index of the last entry that this peer knows to be committed. */
+  committed: whole,
+  /** Why the run has ended; absent while it continues. */
+  finished: text.optional(),
+  /** Set if it has ended because training could not continue. */
+  failed: z.literal(true).optional(),
   /** All members in a replica's ledger; empty from pure workers. */
   members: z.array(memberSchema).max(MAX_STATUS_MEMBERS).readonly(),
   /** The ids of revoked peers and the keys of revoked invitations; empty from pure workers. */
@@ -233,6 +180,6 @@ export const peerStatusSchema = z.strictObject({
   outlook: outlookSchema.optional(),
   /** What the run's recipe chose; absent without one, and until this peer knows. */
   tuned: tunedSchema.optional(),
-  /** Absent with a single cluster or a hierarchy, and until this peer knows. */
+  /** Absent with a single cluster, and until this peer knows. */
   byCluster: z.array(clusterRowSchema).max(MAX_CLUSTER_ROWS).readonly().optional(),
 })

@@ -8,14 +8,7 @@ import { withAnswers } from './answers.js'
 import { neverTrainedOf } from './held-out.js'
 import { withPoint } from './loss-curve.js'
 import { changeOfPeer, isPresent, type PeerState } from './peer-state.js'
-import {
-  type ClusterState,
-  clusterOf,
-  isCluster,
-  isClusterRecord,
-  peerOf,
-  type SwarmState,
-} from './swarm-state.js'
+import { peerOf, type SwarmState } from './swarm-state.js'
 import { hasVersion, withVersion } from './version-ranges.js'
 
 /** The state after another record. A fact that several peers report counts once. */
@@ -30,7 +23,6 @@ export function afterRecord(before: SwarmState, record: RunRecord): SwarmState {
       nowMs: Math.max(before.nowMs ?? ms, ms),
     }),
     ...(fact !== null && { asOf: { ...before.asOf, [fact]: ms } }),
-    isHierarchical: before.isHierarchical || record.swarm !== undefined,
     refusals: before.refusals + (record.type === 'refused' ? 1 : 0),
   }
   if (isRepeated(timed, record)) return timed
@@ -38,24 +30,20 @@ export function afterRecord(before: SwarmState, record: RunRecord): SwarmState {
     record.type === 'applied'
       ? roundsIn(record).reduce(afterPeerRecord, withCounted(timed, record))
       : afterPeerRecord(timed, record)
-  // A cluster's own swarm has other versions and terms than the run.
-  return record.swarm === undefined
-    ? afterRunRecord(state, record, ms)
-    : afterClusterRecord(state, clusterOf(state, record.swarm), record)
+  return afterRunRecord(state, record, ms)
 }
 
 /** What a record replaces. The history arrives late, and must not undo what is newer. */
 function factOf(record: RunRecord): string | null {
-  const { swarm = '' } = record
   switch (record.type) {
     case 'joined':
     case 'left':
-      return `${swarm} member ${record.name}`
+      return `member ${record.name}`
     case 'paused':
-      return `${swarm} pause ${record.member}`
+      return `pause ${record.member}`
     case 'run-started':
     case 'run-finished':
-      return `${swarm} running`
+      return 'running'
     case 'outlook':
     case 'stop-rule':
       return 'rule'
@@ -66,7 +54,7 @@ function factOf(record: RunRecord): string | null {
     case 'homes':
     case 'sample':
     case 'drift':
-      return `${swarm} ${record.type}`
+      return record.type
     default:
       return null
   }
@@ -74,24 +62,17 @@ function factOf(record: RunRecord): string | null {
 
 /** Whether a record is of an applied contribution that has been counted. */
 export function isRepeated(state: SwarmState, record: RunRecord): boolean {
-  return record.type === 'applied' && hasVersion(state.counted[record.swarm ?? ''] ?? [], record.version)
+  return record.type === 'applied' && hasVersion(state.counted, record.version)
 }
 
 function withCounted(state: SwarmState, record: RecordOf<'applied'>): SwarmState {
-  const { swarm = '', version, steps, worker, staleness } = record
-  const counted = { ...state.counted, [swarm]: withVersion(state.counted[swarm] ?? [], version) }
+  const counted = withVersion(state.counted, record.version)
   const countedSteps = state.countedSteps + batchesIn(record)
-  if (!isClusterRecord(state, record))
-    return { ...state, counted, countedSteps, steps: Math.max(state.steps, countedSteps) }
-  // The local steps in a cluster's report were already counted from the records of that cluster.
-  const cluster = clusterOf(state, worker)
-  const sums = { reports: cluster.reports + 1, contributions: cluster.contributions + steps }
-  return withCluster({ ...state, counted }, { ...cluster, ...sums, staleness })
+  return { ...state, counted, countedSteps, steps: Math.max(state.steps, countedSteps) }
 }
 
 function afterPeerRecord(state: SwarmState, record: RunRecord): SwarmState {
-  const name = subjectOf(state, record)
-  if (name === null) return state
+  const name = subjectOf(record)
   const peer = peerOf(state, name)
   // A peer of this machine has told what it does since then.
   if ('fromHistory' in record && peer.isHere && !['applied', 'joined'].includes(record.type)) return state
@@ -107,36 +88,19 @@ function afterPeerRecord(state: SwarmState, record: RunRecord): SwarmState {
 const isBeforeResuming = ({ resumed, startedMs }: SwarmState, record: RunRecord): boolean =>
   resumed && 'fromHistory' in record && Date.parse(record.time) < (startedMs ?? 0)
 
-/** The peer that a record is about; null if it is about a cluster. */
-function subjectOf(state: SwarmState, record: RunRecord): string | null {
+/** The peer that a record is about. */
+function subjectOf(record: RunRecord): string {
   switch (record.type) {
     case 'joined':
     case 'left':
-      return isCluster(record.id) ? null : record.name
+      return record.name
     case 'assigned':
     case 'applied':
-      return isClusterRecord(state, record) ? null : record.worker
+      return record.worker
     case 'paused':
       return record.member
-    case 'digest':
-      return isClusterRecord(state, record) ? null : record.peer
     default:
       return record.peer
-  }
-}
-
-function afterClusterRecord(state: SwarmState, cluster: ClusterState, record: RunRecord): SwarmState {
-  switch (record.type) {
-    case 'leader':
-      if (record.term < cluster.term) return state
-      return withCluster(state, { ...cluster, term: record.term, leader: record.leader })
-    case 'deposed':
-      return record.term < cluster.term ? state : withCluster(state, withoutLeader(cluster, record.peer))
-    case 'applied':
-    case 'merged':
-      return withCluster(state, { ...cluster, version: Math.max(cluster.version, record.version) })
-    default:
-      return state
   }
 }
 
@@ -160,7 +124,6 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
         tokensPerStep: record.tokensPerStep,
         pass: record.pass,
         resumed: state.resumed || record.resumed,
-        isHierarchical: state.isHierarchical || (record.config as RunConfig | null)?.hierarchy !== undefined,
       }
     case 'stop-rule':
       return withRule(state, record.stop)
@@ -258,9 +221,8 @@ function withLeader(state: SwarmState, record: RecordOf<'leader'>): SwarmState {
   const led = known
     ? state.led
     : [...state.led, { term, name: leader }].sort((a, b) => a.term - b.term).slice(-LED_TERMS)
-  // In a flat run, a peer tells whom it follows now.
-  if (term < state.term || (!state.isHierarchical && isBeforeResuming(state, record)))
-    return { ...state, led }
+  // A peer tells whom it follows now.
+  if (term < state.term || isBeforeResuming(state, record)) return { ...state, led }
   const peer = peerOf(state, leader)
   return {
     ...withPeer(state, peer, { replica: true }),
@@ -283,8 +245,8 @@ function afterEnd(peer: PeerState, { sentBy }: RecordOf<'run-finished'>): PeerSt
   }
 }
 
-const withoutLeader = <Swarm extends SwarmState | ClusterState>(swarm: Swarm, name: string): Swarm =>
-  swarm.leader === name ? { ...swarm, leader: null } : swarm
+const withoutLeader = (state: SwarmState, name: string): SwarmState =>
+  state.leader === name ? { ...state, leader: null } : state
 
 function withFollowed(state: SwarmState, record: RecordOf<'following'>): SwarmState {
   const { term, leader, version, steps, voters, validated } = record
@@ -299,11 +261,10 @@ function withFollowed(state: SwarmState, record: RecordOf<'following'>): SwarmSt
   }
 }
 
-/** Whatever the peer led has no leader until a new one is reported. */
+/** If the peer led, there is no leader until a new one is reported. */
 function withAway(state: SwarmState, name: string, change: Partial<PeerState>): SwarmState {
   const after = withPeer(state, peerOf(state, name), { ...change, speed: null, heardMs: null })
-  const clusters = state.clusters.map((cluster) => withoutLeader(cluster, name))
-  return { ...withoutLeader(after, name), clusters }
+  return withoutLeader(after, name)
 }
 
 /** The state after a peer's process has ended without reporting it. */
@@ -329,13 +290,8 @@ function placed(peer: PeerState, rows: readonly ClusterRow[]): PeerState {
   return { ...peer, phase, cluster: row.cluster, replica: peer.replica || row.voters.includes(peer.name) }
 }
 
-const withCluster = (state: SwarmState, cluster: ClusterState): SwarmState => ({
-  ...state,
-  clusters: withNamed(state.clusters, cluster),
-})
-
 /** Replaces the one with the same name, or appends a new one. */
-function withNamed<One extends { readonly name: string }>(all: readonly One[], one: One): readonly One[] {
+function withNamed(all: readonly PeerState[], one: PeerState): readonly PeerState[] {
   const at = all.findIndex(({ name }) => name === one.name)
   return at < 0 ? [...all, one] : all.with(at, one)
 }

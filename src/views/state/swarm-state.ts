@@ -3,7 +3,7 @@
 import type { ClusterRow } from '../../protocol/core/reports.js'
 import type { ValidationSize } from '../../protocol/ports/corpus-summary.js'
 import type { EpochPlan } from '../../protocol/recipe/epochs.js'
-import type { RecordOf, RunRecord } from '../../protocol/records.js'
+import type { RecordOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { type Answers, noAnswers } from './answers.js'
 import type { NeverTrained } from './held-out.js'
@@ -17,19 +17,6 @@ export interface RunTimes {
   /** Null if it cannot be known. */
   readonly endMs: number | null
   readonly isEstimate: boolean
-}
-
-/** A cluster that is a swarm of its own, and a worker of the run. */
-export interface ClusterState {
-  readonly name: string
-  readonly term: number
-  readonly leader: string | null
-  /** Version of the cluster's own model. */
-  readonly version: number
-  /** Reports that the run applied, and the number of contributions that they sum up. */
-  readonly reports: number
-  readonly contributions: number
-  readonly staleness: number | null
 }
 
 export interface SwarmState {
@@ -51,17 +38,12 @@ export interface SwarmState {
   readonly nowMs: number | null
   /** In the order in which they appeared. */
   readonly peers: readonly PeerState[]
-  /** Empty if the run is a single swarm. */
-  readonly clusters: readonly ClusterState[]
-  /** The clusters of a run that is a single swarm. */
   readonly byCluster: readonly ClusterRow[]
-  /** Whether the run's workers are clusters, and the peers are workers of their cluster. */
-  readonly isHierarchical: boolean
   readonly version: number
   /** Local steps in applied contributions of all workers. */
   readonly steps: number
-  /** The versions counted in each swarm, because several peers may report each one. */
-  readonly counted: Readonly<Record<string, VersionRanges>>
+  /** The versions that have been counted, because several peers may report each one. */
+  readonly counted: VersionRanges
   /** The steps in those. They are fewer than `steps` until the history has arrived. */
   readonly countedSteps: number
   /** When each fact that replaces earlier ones was last reported, in ms since 1970. */
@@ -116,12 +98,10 @@ export function unseenSwarm(
     startedMs: null,
     nowMs: null,
     peers: peers.map(({ name, cluster }) => ({ ...unseenPeer(name), cluster })),
-    clusters: [],
     byCluster: [],
-    isHierarchical: false,
     version: 0,
     steps: 0,
-    counted: {},
+    counted: [],
     countedSteps: 0,
     asOf: {},
     term: 0,
@@ -149,24 +129,8 @@ export function unseenSwarm(
   }
 }
 
-const named = <One extends { readonly name: string }>(all: readonly One[], name: string): One | undefined =>
-  all.find((one) => one.name === name)
-
 export const peerOf = ({ peers }: SwarmState, name: string): PeerState =>
-  named(peers, name) ?? unseenPeer(name)
-
-export const clusterOf = ({ clusters }: SwarmState, name: string): ClusterState =>
-  named(clusters, name) ?? { name, ...unseenCluster }
-
-const unseenCluster = { term: 0, leader: null, version: 0, reports: 0, contributions: 0, staleness: null }
-
-/** Whether the workers in a record are clusters. In that case, its steps are contributions. */
-export const isClusterRecord = ({ isHierarchical }: SwarmState, { swarm }: RunRecord): boolean =>
-  isHierarchical && swarm === undefined
-
-/** Whether an id stands for a cluster in the upper swarm; see src/peer/runtime/upper/speakers.ts. */
-export const isCluster = (id: string): boolean => id.startsWith('cluster:')
+  peers.find((peer) => peer.name === name) ?? unseenPeer(name)
 
 /** Whether the contributions of all machines are known here. A worker in a crowd knows only its own. */
-export const knowsRounds = ({ counted }: SwarmState): boolean =>
-  Object.values(counted).some(([[first]]) => first === 1)
+export const knowsRounds = ({ counted }: SwarmState): boolean => counted.at(0)?.[0] === 1

@@ -21,8 +21,6 @@ export class BriefFilter {
       case 'codec-chosen':
       case 'checkpoint':
       case 'corpus':
-      case 'reported':
-      case 'merged':
         return false
       // A ticket contains the addresses. The records of a host come from its log, which keeps only the ticket's limits.
       case 'listening':
@@ -66,9 +64,7 @@ export class BriefFilter {
     const known = this.#workers.size
     for (const { worker } of roundsIn(record)) this.#workers.add(worker)
     const isMerge = record.lossBefore !== undefined || record.apart !== undefined
-    const isProgress =
-      record.swarm === undefined &&
-      (this.#isDue(state, record) || record.version === state.config?.stop.versions)
+    const isProgress = this.#isDue(state, record) || record.version === state.config?.stop.versions
     return isProgress || isMerge || this.#workers.size > known
   }
 

@@ -28,7 +28,7 @@ import { batchShareText, recipeText, sharingTexts } from '../format/recipe-text.
 import { awaitedText, siteText } from '../format/sites-text.js'
 import type { LossPoint } from '../state/loss-curve.js'
 import { progressOf, remainingMs } from '../state/progress.js'
-import { isClusterRecord, type SwarmState } from '../state/swarm-state.js'
+import type { SwarmState } from '../state/swarm-state.js'
 import type { View } from '../view.js'
 import { BriefFilter } from './brief-filter.js'
 import { DatasetNotices } from './corpus-text.js'
@@ -54,12 +54,10 @@ export class PlainView implements View {
   /** When the progress of each peer in preparing its text was last shown. */
   readonly #preparingMs = new Map<string, number>()
   /** The last line about voters, by swarm. */
-  readonly #shownVoters = new Map<string, string>()
+  #shownVoters = ''
   #shownRecipe: string | null = null
   #shownSites = ''
   #shownClusters = ''
-  /** The swarm that the current record is about: the name of a cluster, or '' for the run. */
-  #swarm = ''
 
   constructor(
     readonly screen: Screen,
@@ -79,7 +77,7 @@ export class PlainView implements View {
     const line = this.#isVerbose || this.#brief.accepts(state, record) ? this.#line(state, record) : null
     const engine = record.type === 'engine' ? engineLines(record, this.#isVerbose) : []
     for (const text of [line, ...engine, ...this.#datasets.next(record, this.#isVerbose)]) {
-      if (text !== null) this.#print(`${clean(record.peer).padEnd(8)}  ${placeOf(record)}${clean(text)}`)
+      if (text !== null) this.#print(`${clean(record.peer).padEnd(8)}  ${clean(text)}`)
     }
     const hint = record.type === 'listening' ? this.#hints.next(record) : null
     if (hint !== null) this.#print(hint)
@@ -99,7 +97,6 @@ export class PlainView implements View {
 
   /** The line for a record; null if it says nothing new. */
   #line(state: SwarmState, record: RunRecord): string | null {
-    this.#swarm = record.swarm ?? ''
     switch (record.type) {
       case 'run-started':
         return this.#once('run', () => startLine(record))
@@ -117,7 +114,7 @@ export class PlainView implements View {
           () => `joined cluster ${record.cluster} as a ${record.replica ? 'replica' : 'worker'}`,
         )
       case 'left':
-        this.#shownOnce.delete(this.#keyOf(`joined ${record.id}`))
+        this.#shownOnce.delete(`joined ${record.id}`)
         return this.#once(`left ${record.id} ${state.version}`, () => `left (${record.reason})`)
       case 'leader':
         return this.#once(
@@ -141,12 +138,6 @@ export class PlainView implements View {
           : `sends the result of its round (${bytes(record.bytes)}, ${record.codec})${ifReported(record.loss)}`
       case 'applied':
         return this.#once(`applied ${record.version}`, () => appliedLine(state, record, this.#isVerbose))
-      case 'reported':
-        return `reports ${record.contributions} contributions to the upper swarm (${bytes(record.bytes)})`
-      case 'merged':
-        return record.above === null
-          ? `starts round ${record.round} of the upper swarm`
-          : `merges version ${record.above} of the upper swarm, as version ${record.version}`
       case 'apart':
         return apartLine(record)
       case 'rejoined':
@@ -249,15 +240,10 @@ export class PlainView implements View {
 
   /** Prints a fact that several peers may report only once. */
   #once(fact: string, line: () => string | null): string | null {
-    const key = this.#keyOf(fact)
-    if (this.#shownOnce.has(key)) return null
+    if (this.#shownOnce.has(fact)) return null
     const text = line()
-    if (text !== null) this.#shownOnce.add(key)
+    if (text !== null) this.#shownOnce.add(fact)
     return text
-  }
-
-  #keyOf(fact: string): string {
-    return this.#swarm === '' ? fact : `${this.#swarm}: ${fact}`
   }
 
   #preparingLine({ peer, doing, share, leftMs }: Extract<RunRecord, { type: 'preparing' }>): string | null {
@@ -271,8 +257,8 @@ export class PlainView implements View {
   #votersLine({ voters, next, reason }: Extract<RunRecord, { type: 'voters' }>): string | null {
     const nextVoters = next === null ? '' : `; next: ${next.join(', ')}`
     const sets = `voters: ${voters.join(', ')}${nextVoters}`
-    if (this.#shownVoters.get(this.#swarm) === sets) return null
-    this.#shownVoters.set(this.#swarm, sets)
+    if (this.#shownVoters === sets) return null
+    this.#shownVoters = sets
     return `${sets} (${reason})`
   }
 
@@ -307,8 +293,7 @@ function appliedLine(
   record: Extract<RunRecord, { type: 'applied' }>,
   isVerbose: boolean,
 ): string {
-  // The stop rule counts versions of the run, not those of a cluster's own swarm.
-  const progress = record.swarm === undefined ? progressOf(state) : null
+  const progress = progressOf(state)
   const place =
     progress?.unit === 'versions'
       ? progressText({ ...progress, done: record.version })
@@ -323,7 +308,7 @@ function appliedLine(
       : ''
   const returned =
     record.apart === undefined ? '' : `; includes ${count(record.apart)} steps taken without a leader`
-  return `${place}: ${several(localStepsIn(record), isClusterRecord(state, record) ? 'contribution' : 'step')} of ${workersText(record)}${part}${ifReported(trainingLossOf(record))}${isVerbose ? pace : left}${returned}`
+  return `${place}: ${several(localStepsIn(record), 'step')} of ${workersText(record)}${part}${ifReported(trainingLossOf(record))}${isVerbose ? pace : left}${returned}`
 }
 
 /** The first line explains the situation; later ones show the progress. */
@@ -332,6 +317,3 @@ function apartLine(record: Extract<RunRecord, { type: 'apart' }>): string {
     ? `cannot find a leader: keeps training from version ${record.since} with the peers that it can reach`
     : `${count(record.steps)} steps, loss ${loss(record.loss)}: ${apartText(record)}`
 }
-
-/** Names the cluster that a line is about, in a hierarchical run. */
-const placeOf = ({ swarm }: RunRecord): string => (swarm === undefined ? '' : `[${clean(swarm)}] `)

@@ -3,7 +3,7 @@
 import { type RecordOf, type RunRecord, trainingLossOf } from '../../protocol/records.js'
 import { afterRecord, isRepeated, withoutPeer } from '../state/fold.js'
 import { type LossPoint, thinned } from '../state/loss-curve.js'
-import { isCluster, knowsRounds } from '../state/swarm-state.js'
+import { knowsRounds } from '../state/swarm-state.js'
 import { noteCurves } from './curves.js'
 import type { Digest, History } from './history.js'
 import { emptyHistory } from './history.js'
@@ -28,12 +28,11 @@ export function applyRecord(history: History, record: PageRecord): void {
   history.state = afterRecord(before, record)
   const isOutdated = history.state === before
   if (record.type === 'listening') history.names[record.id] = record.peer
-  if (record.type === 'joined' && !isCluster(record.id)) history.names[record.id] = record.name
+  if (record.type === 'joined') history.names[record.id] = record.name
   noteRound(history, record, ms)
   if (!isOutdated) noteCurves(history, record, ms)
   addLines(history, record, ms)
-  // Records of a cluster's own swarm have other version numbers than the run.
-  if (record.swarm === undefined) noteOfRun(history, record, ms)
+  noteOfRun(history, record, ms)
 }
 
 /** Running peers report every second, so after this much silence the run was stopped. */

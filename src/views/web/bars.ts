@@ -1,12 +1,6 @@
 // Positions of the bars in the live page's timeline: a row for each worker, a bar for each round.
 import type { History, Round } from './history.js'
-import { byCluster, naturally } from './order.js'
-
-/** A worker: a peer, or a cluster that is a swarm of its own. */
-export interface Row {
-  readonly name: string
-  readonly isCluster: boolean
-}
+import { byCluster } from './order.js'
 
 /** The time range of a row, and the px between which it is drawn. */
 export interface Scale {
@@ -23,30 +17,14 @@ export interface Bar {
   readonly right: number
 }
 
-/** Clusters come before their peers. */
-export function rowsOf({ state: { peers, clusters } }: History): readonly Row[] {
-  const lines = byCluster(peers)
-  const swarms = clusters.map(({ name }) => name)
-  const names = [...new Set([...lines.map(({ cluster }) => cluster ?? ''), ...swarms])]
-  return names
-    .sort(naturally)
-    .flatMap((name) => [
-      ...(swarms.includes(name) ? [{ name, isCluster: true }] : []),
-      ...lines
-        .filter(({ cluster }) => (cluster ?? '') === name)
-        .map((peer) => ({ name: peer.name, isCluster: false })),
-    ])
-}
+/** The names of the peers, by cluster. */
+export const rowsOf = ({ state }: History): readonly string[] =>
+  byCluster(state.peers).map(({ name }) => name)
 
-export function barsOf(
-  { rounds, state, nowMs }: History,
-  rows: readonly Row[],
-  scale: Scale,
-): readonly Bar[] {
-  const keyOf = (name: string, isCluster: boolean) => `${isCluster} ${name}`
-  const places = new Map(rows.map(({ name, isCluster }, row) => [keyOf(name, isCluster), row]))
+export function barsOf({ rounds, nowMs }: History, rows: readonly string[], scale: Scale): readonly Bar[] {
+  const places = new Map(rows.map((name, row) => [name, row]))
   return rounds.flatMap((round) => {
-    const row = places.get(keyOf(round.worker, state.isHierarchical && round.swarm === null))
+    const row = places.get(round.worker)
     const endedMs = round.endedMs ?? nowMs
     if (row === undefined || endedMs <= scale.fromMs) return []
     const left = Math.max(scale.left, placeOf(round.beganMs, scale))

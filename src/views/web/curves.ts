@@ -2,7 +2,7 @@
 
 import { type RunRecord, trainingLossOf } from '../../protocol/records.js'
 import { thinned } from '../state/loss-curve.js'
-import { isClusterRecord, peerOf } from '../state/swarm-state.js'
+import { peerOf } from '../state/swarm-state.js'
 import type { Curve, History, Reading } from './history.js'
 
 /** Of each kind. More could not be told apart. */
@@ -14,7 +14,7 @@ export function noteCurves(history: History, record: RunRecord, ms: number): voi
   // The history is some seconds behind this machine's ledger.
   const counted = 'fromHistory' in record && {
     steps: state.countedSteps,
-    version: state.counted['']?.at(-1)?.[1] ?? 0,
+    version: state.counted.at(-1)?.[1] ?? 0,
   }
   const now = { ms, steps: state.steps, version: state.version, ...counted }
   const ofRun = (metric: Curve['metric'], value: number, version = now.version, exact?: Reading['exact']) =>
@@ -22,7 +22,6 @@ export function noteCurves(history: History, record: RunRecord, ms: number): voi
   switch (record.type) {
     case 'validated':
     case 'answers':
-      if (record.swarm !== undefined) return
       if (record.type === 'validated' && record.accuracy !== undefined)
         return ofRun('accuracy', record.accuracy, record.version)
       return (
@@ -31,11 +30,11 @@ export function noteCurves(history: History, record: RunRecord, ms: number): voi
       )
     case 'assigned':
       // A user's loop has a schedule of its own.
-      if (isClusterRecord(state, record) || state.config?.model.kind === 'loop') return
+      if (state.config?.model.kind === 'loop') return
       return ofRun('learning rate', record.learningRate)
     case 'applied': {
-      const name = record.swarm ?? peerOf(state, record.worker).cluster
-      if (name === null || record.loss === 0 || isClusterRecord(state, record)) return
+      const name = peerOf(state, record.worker).cluster
+      if (name === null || record.loss === 0) return
       const reading = { ...now, version: record.version, value: trainingLossOf(record) }
       return addReading(history, { metric: 'training loss', of: 'cluster', name }, reading)
     }

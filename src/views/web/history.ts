@@ -26,8 +26,6 @@ export interface Curve {
 /** A worker's round, from its assignment to its outcome. */
 export interface Round {
   readonly assignment: string
-  /** The cluster whose own swarm assigned it; null for a round of the run itself. */
-  readonly swarm: string | null
   readonly worker: string
   readonly version: number
   readonly steps: number

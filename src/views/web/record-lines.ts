@@ -3,13 +3,11 @@
 import { type FaultKind, localStepsIn } from '../../protocol/records.js'
 import { lossChange, rejoinedText } from '../format/apart-text.js'
 import { workersText } from '../format/clusters-text.js'
-import { isCluster, isClusterRecord } from '../state/swarm-state.js'
 import { type History, type Line, nameOf } from './history.js'
 import type { PageRecord } from './records.js'
 
 export function addLines(history: History, record: PageRecord, ms: number): void {
-  const of = record.type === 'note' || record.swarm === undefined ? '' : `${record.swarm}: `
-  const line = (text: string): Line => ({ ms, text: withNames(history, `${of}${text}`) })
+  const line = (text: string): Line => ({ ms, text: withNames(history, text) })
   const event = (text: string): void => {
     history.events = withLine(history.events, line(text))
   }
@@ -25,7 +23,7 @@ export function addLines(history: History, record: PageRecord, ms: number): void
     case 'leader':
       history.leaders = withLine(history.leaders, {
         ms,
-        text: `term ${record.term}${record.swarm === undefined ? '' : ` of ${record.swarm}`}: ${record.leader}, ${record.reason}`,
+        text: `term ${record.term}: ${record.leader}, ${record.reason}`,
       })
       return
     case 'deposed':
@@ -35,12 +33,11 @@ export function addLines(history: History, record: PageRecord, ms: number): void
       return entry(`voters ${record.voters.join(', ')}${next}: ${record.reason}`)
     }
     case 'applied': {
-      const unit = isClusterRecord(history.state, record) ? 'contributions' : 'steps'
       const change = record.lossBefore === undefined ? '' : `; ${lossChange(record.lossBefore, record.loss)}`
       const returned =
         record.apart === undefined ? '' : ` (${record.apart} trained without a leader${change})`
       return entry(
-        `${record.index}: version ${record.version} by ${workersText(record)}, ${localStepsIn(record)} ${unit}${returned}, staleness ${record.staleness}`,
+        `${record.index}: version ${record.version} by ${workersText(record)}, ${localStepsIn(record)} steps${returned}, staleness ${record.staleness}`,
       )
     }
     case 'apart':
@@ -51,21 +48,12 @@ export function addLines(history: History, record: PageRecord, ms: number): void
       return event(`${record.peer}: ${rejoinedText(record)}`)
     case 'expired':
       return entry(`round of ${record.worker} expired: ${record.reason}`)
-    case 'reported':
-      return entry(`${record.contributions} contributions reported to the upper swarm`)
-    case 'merged':
-      return entry(
-        `version ${record.version} merges ${record.above === null ? 'nothing new' : `version ${record.above}`} from the upper swarm`,
-      )
     case 'joined': {
-      if (isCluster(record.id)) return event(`cluster ${record.name} joined`)
       const { name, cluster, replica } = record
-      // Its own cluster has already reported that it joined.
-      if (isClusterRecord(history.state, record) && !replica) return
       return event(`${name} joined ${cluster}${replica ? ' and holds the outer state' : ''}`)
     }
     case 'left':
-      return problem(`${isCluster(record.id) ? 'cluster ' : ''}${record.name} left: ${record.reason}`)
+      return problem(`${record.name} left: ${record.reason}`)
     case 'fault':
       return problem(
         `${record.peers.join(', ')} ${faultLabels[record.what]} for ${record.forSeconds.toFixed(1)} s, on purpose`,

@@ -1,7 +1,6 @@
 // Tracks the workers' rounds for the live page: who trained what, when, and with what outcome.
 
 import { type RunRecord, roundsIn } from '../../protocol/records.js'
-import { isClusterRecord } from '../state/swarm-state.js'
 import type { History, Round } from './history.js'
 
 const maxRounds = 3_000
@@ -9,8 +8,7 @@ const maxRounds = 3_000
 export function noteRound(history: History, record: RunRecord, ms: number): void {
   switch (record.type) {
     case 'assigned':
-      // A shard means nothing here: each cluster has shards of its own.
-      return begin(history, isClusterRecord(history.state, record) ? { ...record, shard: null } : record, ms)
+      return begin(history, record, ms)
     case 'step-loss':
       // A worker that does not lead sees only its own rounds, and no assignments.
       return record.step === 1
@@ -38,16 +36,13 @@ export function stopRounds(history: History, worker: string, ms: number): void {
   history.rounds = history.rounds.map((round) => (isOpen(round) ? { ...round, endedMs: ms } : round))
 }
 
-type RoundStart = Pick<Round, 'assignment' | 'worker' | 'version' | 'steps' | 'shard'> & {
-  readonly swarm?: string
-}
+type RoundStart = Pick<Round, 'assignment' | 'worker' | 'version' | 'steps' | 'shard'>
 
 function begin(history: History, record: RoundStart, ms: number): void {
   if (history.rounds.some(isOf(record))) return
-  const { assignment, worker, version, steps, shard, swarm = null } = record
+  const { assignment, worker, version, steps, shard } = record
   const round: Round = {
     assignment,
-    swarm,
     worker,
     version,
     steps,
@@ -60,7 +55,7 @@ function begin(history: History, record: RoundStart, ms: number): void {
   history.rounds = [...history.rounds.slice(1 - maxRounds), round]
 }
 
-type Named = Pick<Round, 'assignment' | 'worker'> & { readonly swarm?: string | null }
+type Named = Pick<Round, 'assignment' | 'worker'>
 
 /** Records an outcome. A round that was sent keeps the time of sending as its end. */
 function end(history: History, record: Named, change: Partial<Round>): void {
@@ -75,6 +70,6 @@ function end(history: History, record: Named, change: Partial<Round>): void {
 }
 
 const isOf =
-  ({ assignment, worker, swarm = null }: Named) =>
+  ({ assignment, worker }: Named) =>
   (round: Round): boolean =>
-    round.assignment === assignment && round.worker === worker && round.swarm === swarm
+    round.assignment === assignment && round.worker === worker

@@ -123,7 +123,6 @@ export class PageServer implements View {
   async redraw(read: () => Promise<readonly RunRecord[]>): Promise<void> {
     const [meanwhile, fresh]: [PageRecord[], History] = [[], emptyHistory()]
     this.#meanwhile = meanwhile
-    fresh.state = { ...fresh.state, isHierarchical: this.#history.state.isHierarchical }
     const records = [...(await read()), ...this.#notes].sort(
       (a, b) => Date.parse(a.time) - Date.parse(b.time),
     )

@@ -72,16 +72,13 @@ for (const { folder, dataset, last, chosen, loss } of runs)
       assert.equal(recordsIn(log, 'run-started')[0].run, recordsIn(stored, 'run-started')[0].run)
 
       const [before, after] = [stored, log].map((lines) => recordsIn(lines, 'digest'))
-      for (const [swarm, version] of new Map(
-        before.map((one) => [one.swarm, one.swarm ? one.version : last]),
-      ))
-        assert.ok(
-          after.some((one) => one.swarm === swarm && one.version === version),
-          `version ${version} of ${swarm ?? 'the run'}`,
-        )
+      assert.ok(
+        after.some(({ version }) => version === last),
+        `version ${last}`,
+      )
       assertSameDigests([...before, ...after])
 
-      const [finished] = recordsIn(log, 'run-finished').filter(({ swarm }) => swarm === undefined)
+      const [finished] = recordsIn(log, 'run-finished')
       // Sites complete a round together. If one missed a round as it started late, their last begins a version later.
       const lastRound = recordsIn(log, 'assigned').filter(({ version }) => version === end - 1)
       assert.equal(finished.versions, folder === 'private' && lastRound.length === 2 ? end + 1 : end)

@@ -49,7 +49,7 @@ Any two of these features work together, unless the pair is [refused](#refused),
 
 ${settings}
 
-Hierarchies, fragments and rounds ahead are [research features](../swarms.md#research-features).
+Fragments and rounds ahead are [research features](../swarms.md#research-features).
 
 ## Refused
 

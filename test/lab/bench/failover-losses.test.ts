@@ -47,9 +47,7 @@ const verdictsOn = ({ invariants }: SimulatedSwarm, assignment: string) =>
 
 function summaryOf(reports: readonly SimulatedReport[]) {
   // The simulator does not report restarts, so the versions of alice would seem to go back.
-  const records = reports
-    .filter(({ type, peer }) => type !== 'digest' || peer !== 'alice')
-    .map((report) => recordOf(report, null))
+  const records = reports.filter(({ type, peer }) => type !== 'digest' || peer !== 'alice').map(recordOf)
   const summary = failoverSummary(records, [], [])
   assert.deepEqual(summary.brokenPromises, [])
   return summary

@@ -49,23 +49,6 @@ describe('The measures of a run', () => {
     assert.deepEqual(measuresOf([...records, ...told]), measures)
   })
 
-  it('are those of the actual workers in hierarchical runs', () => {
-    const above = madeRun({ losses: [5, 4, 3], secondsPerVersion: 15, steps: 6 })
-    const below = records
-      .filter(({ type }) => type === 'applied' || type === 'assigned')
-      .map((record) => ({ ...record, swarm: 'north' }))
-    const { updates, meanSteps, curve } = measuresOf([...above, ...below])
-    assert.deepEqual([updates, meanSteps], [60, 20])
-    assert.deepEqual(
-      curve.map((point) => [point.updates, point.seconds]),
-      [
-        [0, 0],
-        [20, 15],
-        [60, 30],
-      ],
-    )
-  })
-
   it('mark a run as diverged if it failed, or ended without a finite loss or above its initial loss', () => {
     const diverged = (...losses: (number | null)[]) => measuresOf(madeRun({ losses })).diverged
     assert.deepEqual([diverged(5, 4, null), diverged(5, 4, 5.1), diverged(5, 6, 4.9)], [true, true, false])

@@ -9,16 +9,14 @@ const slow = 'links=[{between: [north, south], bytesPerSecond: 200000, latencyMs
 const read = (...changes: string[]) => parseSwarmFile(four, 'test.yaml', changes)
 
 describe('The plan of a run', () => {
-  it('recommends nothing if clusters would drift apart, and says which link would be sufficient', async () => {
+  it('recommends nothing if the link is too slow for any rounds, and says which link would be sufficient', async () => {
     // This simulates the longest rounds, which consist almost entirely of heartbeats.
     const quicker = [slow, 'links.0.latencyMs=1', 'devices.secondsPerStep=[0.01, 0.01, 0.02, 0.03]']
-    const { choices, best, needs } = await planRun(
-      // Only in a hierarchy do devices stay busy without a link.
-      read(...quicker, 'links.0.bytesPerSecond=1', 'run.hierarchy={}', 'run.stop={versions: 4}'),
+    const { best, needs } = await planRun(
+      read(...quicker, 'links.0.bytesPerSecond=1', 'run.stop={versions: 4}'),
       byteTokenizer,
     )
     assert.equal(best, null)
-    assert.ok(choices.some(({ isBusy }) => isBusy))
     const enough = `links.0.bytesPerSecond=${needs.lines.leader}`
     assert.equal((await planRun(read(...quicker, enough), byteTokenizer)).best?.isBusy, true)
   })

@@ -18,11 +18,11 @@ describe('A trial that takes the same course as another', () => {
   const trials = new Trials()
   const sync = ['run.grace=all', 'run.dylu=false']
 
-  const clusters = 'run.hierarchy={ contributions: 2, outer: { bufferSize: 2 } }'
+  const clusters = 'run.outer.aggregate=true'
   const alike: readonly [string, readonly string[], readonly string[]][] = [
     ['waits for all workers and they are equally fast', [equal], [equal, ...sync]],
     ['takes twice as long', sync, [...sync, 'devices.secondsPerStep=[2, 2, 4, 6]']],
-    ['is hierarchical', [clusters], [clusters]],
+    ['has clusters that aggregate', [clusters], [clusters]],
   ]
   for (const [what, first, second] of alike)
     it(`reuses exactly the results that it would compute itself, if it ${what}`, async () => {

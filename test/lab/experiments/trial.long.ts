@@ -109,7 +109,7 @@ describe('In virtual time', () => {
   })
 
   describe('A trial that starts from the checkpoint of another', () => {
-    it('starts with the final loss of that trial, also in a hierarchical run', () =>
+    it('starts with the final loss of that trial', () =>
       withFolder(async (folder) => {
         const short = ['run.stop.versions=4']
         const first = await trials.records(four, short, { folder })
@@ -117,12 +117,9 @@ describe('In virtual time', () => {
         const [{ loss }] = recordsOf(first, 'run-finished')
         const second = await trials.records(four, [...short, `run.warmStart=${path}`])
         assert.equal(recordsOf(second, 'validated')[0].loss, loss)
-        const hierarchy = 'run.hierarchy={ contributions: 2, outer: { bufferSize: 2 } }'
-        const third = await trials.records(four, ['run.stop.versions=1', hierarchy, `run.warmStart=${path}`])
-        const begins = recordsOf(third, 'digest').filter(({ version }) => version === 0)
+        const begins = recordsOf(second, 'digest').filter(({ version }) => version === 0)
         const digests = new Set(begins.map(({ digest }) => digest))
         assert.deepEqual([...digests], [recordsOf(first, 'digest').at(-1)?.digest])
-        assert.equal(recordsOf(third, 'validated').find(({ swarm }) => swarm === undefined)?.loss, loss)
       }))
   })
 
@@ -145,18 +142,6 @@ describe('In virtual time', () => {
       assert.equal(ok, false)
       assert.match(reason, /all workers failed: .* (loss|norm) is (NaN|Infinity)/)
       assert.equal(loss, recordsOf(records, 'validated')[0].loss)
-    })
-  })
-
-  describe('A trial of a hierarchical run', () => {
-    it('trains the upper model, and reports each cluster separately', async () => {
-      const hierarchy = '{ contributions: 2, outer: { bufferSize: 2, momentum: 0.5 } }'
-      const records = await trials.records(four, [`run.hierarchy=${hierarchy}`])
-      const ends = recordsOf(records, 'run-finished')
-      assert.deepEqual(ends.map(({ swarm }) => swarm).sort(), ['north', 'south', undefined])
-      const above = ends.find(({ swarm }) => swarm === undefined)
-      assert.ok((above?.loss ?? 9) < (above?.lossBefore ?? 0))
-      assert.equal(above?.versions, 8)
     })
   })
 

@@ -7,7 +7,6 @@ import { comparisonLines } from '../../../src/cli/output/comparison-lines.js'
 import { readComparison } from '../../../src/lab/report/comparison.js'
 import { csvOf, writeEvents } from '../../../src/lab/report/curve-files.js'
 import { differencesOf } from '../../../src/lab/report/settings.js'
-import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { Workplace } from '../../cli/processes.js'
 import { textOf } from '../../e2e/docs/pages.js'
 import { writeRun } from './folders.js'
@@ -61,10 +60,12 @@ describe('A comparison', () => {
   })
 
   it('has one line for a large group that only some runs have, and one for each difference among those', () => {
-    const runs = [undefined, {}, { alpha: 1 }].map((hierarchy) => ({ run: runSchema.parse({ hierarchy }) }))
+    const runs = [undefined, 1, 2].map((a) => ({
+      run: a === undefined ? {} : { large: { a, b: 0, c: 0, d: 0, e: 0 } },
+    }))
     assert.deepEqual(differencesOf(runs), [
-      { key: 'run.hierarchy', values: ['not set', 'set', 'set'] },
-      { key: 'run.hierarchy.alpha', values: ['not set', '0.25', '1'] },
+      { key: 'run.large', values: ['not set', 'set', 'set'] },
+      { key: 'run.large.a', values: ['not set', '1', '2'] },
     ])
   })
 

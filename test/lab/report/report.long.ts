@@ -15,7 +15,7 @@ import { roundsOf, stalenessShares } from '../../../src/lab/report/rounds.js'
 import { readSubjects } from '../../../src/lab/report/subjects.js'
 import { topologyOf } from '../../../src/lab/report/topology.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
-import { at, clusterRecords, stepLoss } from '../../views/records.js'
+import { at, stepLoss } from '../../views/records.js'
 import { openBrowser } from '../../views/web/browsers.js'
 import { madeRun } from '../experiments/records.js'
 import { writeRun } from './folders.js'
@@ -117,14 +117,6 @@ describe('The clusters of a run', () => {
         ['anser', true],
         ['branta', false],
       ],
-    )
-  })
-
-  it('only have peers around them, not the clusters that are members of the upper swarm', () => {
-    const { peers } = topologyOf(clusterRecords())
-    assert.deepEqual(
-      peers.map(({ name }) => name),
-      ['anser', 'branta'],
     )
   })
 })

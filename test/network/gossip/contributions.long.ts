@@ -94,7 +94,7 @@ describe('A contribution', () => {
         return heard.length > before
       })
     }
-    deaf.gossip.subscribe(topicName(RUN, gradients, null))
+    deaf.gossip.subscribe(topicName(RUN, gradients))
     near.mesh.subscribe(gradients)
     await join(worker, near)
     await deaf.dial(worker)

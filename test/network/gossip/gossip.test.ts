@@ -19,7 +19,7 @@ import {
 import { closeAll, startRaw } from '../raw.js'
 
 const ledger = { kind: 'ledger' } as const
-const ledgerName = topicName(RUN, ledger, null)
+const ledgerName = topicName(RUN, ledger)
 
 describe('Gossip', () => {
   afterEach(closeAll)

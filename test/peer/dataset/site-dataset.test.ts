@@ -53,7 +53,6 @@ describe("A site's dataset", () => {
 
 describe('What a federated run does not support', () => {
   const cases = {
-    'run.hierarchy={}': /divides one dataset among its clusters/,
     'run.recipe=off': /set run\.recipe=auto/,
     'run.roundsAhead=1': /before a site's share is known/,
     'run.fragments={count: 2}': /sites may skip rounds/,

@@ -17,7 +17,6 @@ const resident = (name: string, cluster: string, ...addresses: string[]): Reside
   addresses,
 })
 const attic: Newcomer = {
-  kind: 'group',
   name: 'attic',
   cluster: null,
   addresses: [],

@@ -64,15 +64,7 @@ describe('The search for a run', () => {
     search.greet(mesh, bob)
     await settled()
     search.greet(mesh, alice)
-    assert.deepEqual((await found).genesis, genesis)
-  })
-
-  it('returns the cluster of the member that answered, if clusters are swarms of their own', async () => {
-    const { mesh } = meshOf({ [bob]: () => ({ ...welcome, cluster: 'lake' }) })
-    const search = searchWith()
-    const found = search.run(mesh, running)
-    search.greet(mesh, bob)
-    assert.equal((await found).cluster, 'lake')
+    assert.deepEqual(await found, genesis)
   })
 
   it('dials the leader if the peer that answered knows it', async () => {
@@ -92,7 +84,7 @@ describe('The search for a run', () => {
     const search = searchWith()
     const found = search.run(mesh, running)
     search.greet(mesh, bob)
-    assert.deepEqual((await found).genesis, genesis)
+    assert.deepEqual(await found, genesis)
   })
 
   it('keeps asking a peer that has not joined a run yet, until it has', async () => {
@@ -105,7 +97,7 @@ describe('The search for a run', () => {
       await settled()
       mock.timers.tick(1_000)
     }
-    assert.deepEqual((await found).genesis, genesis)
+    assert.deepEqual(await found, genesis)
     assert.equal(asked.length, 3)
   })
 
@@ -253,7 +245,7 @@ describe('The search for a run', () => {
       const { found, connect } = start(() => true)
       await pass(299)
       connect()
-      assert.deepEqual((await found).genesis, genesis)
+      assert.deepEqual(await found, genesis)
     })
 
     it('ends soon after that member has stopped answering', async () => {

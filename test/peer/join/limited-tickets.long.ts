@@ -4,19 +4,14 @@ import { existsSync } from 'node:fs'
 import { issueTicket } from '../../../src/peer/join/issue-ticket.js'
 import { queryStatus } from '../../../src/peer/status/query-status.js'
 import { peerPaths } from '../../../src/peer/store/run-paths.js'
-import type { SwarmFile } from '../../../src/protocol/swarmfile/schema.js'
 import { readTicket } from '../../../src/protocol/wire/ticket.js'
-import { addressOf, hierarchy, nest } from '../clusters.js'
-import { endless, tinySwarm } from '../peers.js'
+import { addressOf, endless, Nest, tinySwarm } from '../peers.js'
 
+const nest = new Nest(100)
 const changes = { membership: 'ticket', startPeers: 1, ...endless }
-const flat = tinySwarm(changes, ['anser', 'branta'])
-const clustered = hierarchy(changes, [
-  ['anser', 'north'],
-  ['branta', 'south'],
-])
+const swarm = tinySwarm(changes, ['anser', 'branta'])
 
-async function found(swarm: SwarmFile) {
+async function found() {
   const anser = nest.start({ name: 'anser', founder: true, swarm })
   const { run, addresses: bootstrap, invitation } = readTicket((await anser.next('listening')).ticket ?? '')
   await anser.next('applied')
@@ -30,26 +25,22 @@ describe('A ticket for one machine', () => {
   beforeEach(() => nest.open())
   afterEach(() => nest.close())
 
-  for (const [where, swarm] of [
-    ['a flat run', flat],
-    ['different clusters of a hierarchy', clustered],
-  ] as const)
-    it(`admits one of two that ask two members of ${where} at once, and gives the other neither data nor a ticket`, async () => {
-      const { anser, ordinary, once } = await found(swarm)
-      const branta = nest.start({ name: 'branta', swarm, ...ordinary })
-      await branta.next('contributed')
-      const doors = await Promise.all([anser, branta].map(addressOf))
-      const rivals = doors.map((door, i) => nest.start({ name: `rival-${i}`, ...once, bootstrap: [door] }))
-      const results = await Promise.allSettled(rivals.map((rival) => rival.next('contributed')))
-      assert.deepEqual(results.map(({ status }) => status).sort(), ['fulfilled', 'rejected'])
-      const loser = results.findIndex(({ status }) => status === 'rejected')
-      await assert.rejects(rivals[loser].ended, /has been used up/)
-      assert.deepEqual([...rivals[loser].of('corpus'), ...rivals[loser].of('listening')], [])
-      assert.equal(existsSync(nest.folder(`rival-${loser}`)), false)
-    })
+  it('admits one of two that ask two members at once, and gives the other neither data nor a ticket', async () => {
+    const { anser, ordinary, once } = await found()
+    const branta = nest.start({ name: 'branta', swarm, ...ordinary })
+    await branta.next('contributed')
+    const doors = await Promise.all([anser, branta].map(addressOf))
+    const rivals = doors.map((door, i) => nest.start({ name: `rival-${i}`, ...once, bootstrap: [door] }))
+    const results = await Promise.allSettled(rivals.map((rival) => rival.next('contributed')))
+    assert.deepEqual(results.map(({ status }) => status).sort(), ['fulfilled', 'rejected'])
+    const loser = results.findIndex(({ status }) => status === 'rejected')
+    await assert.rejects(rivals[loser].ended, /has been used up/)
+    assert.deepEqual([...rivals[loser].of('corpus'), ...rivals[loser].of('listening')], [])
+    assert.equal(existsSync(nest.folder(`rival-${loser}`)), false)
+  })
 
   it('survives a request for the status and attempts that fail, and then admits nobody else', async () => {
-    const { once } = await found(flat)
+    const { once } = await found()
     assert.equal((await queryStatus({ ...once, addresses: once.bootstrap, psk: null })).name, 'anser')
     await assert.rejects(
       nest.start({ name: 'first', ...once, corpus: nest.folder('missing.txt') }).ended,
@@ -66,13 +57,13 @@ describe('A ticket for one machine', () => {
   })
 
   it('waits, and says why, until a resumed run has a leader', async () => {
-    const { anser, once } = await found(flat)
+    const { anser, once } = await found()
     await anser.stop()
     let openEngine = () => {}
     const engine = new Promise<void>((resolve) => {
       openEngine = resolve
     })
-    const resumed = nest.start({ name: 'anser', founder: true, swarm: flat, resume: true }, engine)
+    const resumed = nest.start({ name: 'anser', founder: true, swarm, resume: true }, engine)
     const friend = nest.start({ name: 'friend', ...once, bootstrap: [await addressOf(resumed)] })
     await friend
       .next('warning', ({ message }) => message.includes('waiting for a leader'))

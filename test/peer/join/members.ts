@@ -22,7 +22,7 @@ export const alone: ConnectedMembers = { peers: () => [], ask: () => assert.fail
 /** Gives a member the core of a leader, so that it decides about tickets itself. */
 export function lead({ checks }: Membership): void {
   const driven = leading()
-  checks.cores = () => [coreOf(driven)]
+  checks.core = coreOf(driven)
 }
 
 export const coreOf = (driven: Driven): Core => ({

@@ -7,19 +7,12 @@ import {
   type Answering,
   announceCluster,
   findCluster,
-  mayFound,
   placementAnswers,
 } from '../../../src/peer/join/placement.js'
-import { clusterPeer } from '../../../src/peer/runtime/upper/speakers.js'
 import { ungrouped } from '../../../src/protocol/core/ledger/crowd.js'
 import type { PeerState } from '../../../src/protocol/core/state.js'
 import type { Mesh } from '../../../src/protocol/ports/mesh.js'
-import type {
-  Newcomer,
-  Placement,
-  PlacementRequest,
-  Referral,
-} from '../../../src/protocol/ports/placement.js'
+import type { Newcomer, Placement, Referral } from '../../../src/protocol/ports/placement.js'
 import type { Genesis } from '../../../src/protocol/swarmfile/genesis.js'
 import { founder, join, leading, other, third, voter } from '../../protocol/core/driven.js'
 
@@ -32,30 +25,28 @@ const granted = (cluster: string): Placement => ({ kind: 'granted', cluster })
 const following = () => voter(other, [founder, other, third]).state
 
 /** Its answers are shortened to the cluster, the names of the peers to try, or their kind. */
-function answering(changes: Partial<Answering> = {}, hierarchy?: object) {
+function answering(changes: Partial<Answering> = {}) {
   const connected = new Set([other, third])
   const source = placementAnswers({
     mesh: meshWith({ peers: () => [...connected] }),
     run: RUN,
     genesis: {
-      run: { hierarchy },
       clusters: [{ name: 'lake' }, { name: 'listed-lan' }],
     } as unknown as Genesis,
     name: 'founder',
     cluster: 'lake',
-    founds: changes.states === undefined,
-    states: () => [],
+    founds: changes.state === undefined,
+    state: () => undefined,
     leader: () => referral,
     ...changes,
   })
-  const ask = (from: PeerId, request: PlacementRequest) => {
+  const ask = (from: PeerId, request: Newcomer) => {
     const answer = source(from, request)
     if (answer.kind === 'candidates') return answer.peers.map(({ name }) => name)
     return answer.kind === 'granted' ? answer.cluster : answer.kind
   }
   const group = (from: PeerId, ip: string, more: Partial<Newcomer> = {}) =>
     ask(from, {
-      kind: 'group',
       name: from.slice(3),
       cluster: null,
       addresses: [at(ip)],
@@ -69,24 +60,22 @@ function answering(changes: Partial<Answering> = {}, hierarchy?: object) {
     connected,
     ask,
     group,
-    found: (from: PeerId, cluster: string) => ask(from, { kind: 'found', cluster }),
   }
 }
 
 describe('A peer that is asked for a cluster', () => {
-  it('decides only if it leads a flat run, or is about to found one', () => {
+  it('decides only if it leads the run, or is about to found one', () => {
     const answer = (...args: Parameters<typeof answering>) => answering(...args).group(other, '10.0.2.1')
     assert.equal(answer(), 'other-lan')
-    assert.equal(answer({ states: () => [leading().state] }), 'other-lan')
+    assert.equal(answer({ state: () => leading().state }), 'other-lan')
     assert.equal(answer({ founds: false }), 'referral')
-    assert.equal(answer({ founds: true, states: () => [following()] }), 'referral')
-    assert.equal(answer({}, {}), 'referral')
+    assert.equal(answer({ founds: true, state: () => following() }), 'referral')
   })
 
   it('offers its loopback address only to its own machine', () => {
     const driven = leading()
     join(driven, founder, { addresses: [at('127.0.0.1')] })
-    const { ask, group } = answering({ states: () => [driven.state] })
+    const { ask, group } = answering({ state: () => driven.state })
     assert.deepEqual(group(other, '10.0.1.2'), ['founder'])
     assert.equal(group(other, '127.0.0.1'), 'other-lan')
     const { asking, requests } = scripted([referral])
@@ -115,7 +104,7 @@ describe('A peer that is asked for a cluster', () => {
 
   it('goes by the ledger once a newcomer is admitted, and offers nobody to itself', () => {
     const driven = leading()
-    const { group } = answering({ states: () => [driven.state] })
+    const { group } = answering({ state: () => driven.state })
     group(other, '10.0.2.1')
     join(driven, other, { name: 'member', cluster: 'south', addresses: [at('10.0.2.1')] })
     assert.deepEqual(group(third, '10.0.2.2'), ['member'])
@@ -124,7 +113,7 @@ describe('A peer that is asked for a cluster', () => {
 
   it('offers no member that has left, and reuses no name of an empty cluster', () => {
     const driven = leading()
-    const { group } = answering({ states: () => [driven.state] })
+    const { group } = answering({ state: () => driven.state })
     join(driven, other, { cluster: 'third-lan', addresses: [at('10.0.2.1')] })
     driven.from(other, { type: 'leave', reason: 'bye' })
     assert.equal(group(third, '10.0.2.2'), 'third-lan-2')
@@ -132,103 +121,63 @@ describe('A peer that is asked for a cluster', () => {
   })
 })
 
-describe('The swarm of a cluster in a hierarchy', () => {
-  const among = (...states: PeerState[]) => answering({ states: () => states }, {})
+describe('A place that an earlier leader granted', () => {
+  const elected = (beats: number): PeerState => {
+    const { state } = leading()
+    const lead = { ...(state.lead ?? assert.fail()), beats }
+    return { ...state, term: 2, lead }
+  }
+  const askAsNeighbour = ({ group }: ReturnType<typeof answering>) => group(third, '10.0.2.2')
+  let stopping: AbortController
+  beforeEach(() => {
+    stopping = new AbortController()
+  })
+  afterEach(() => stopping.abort())
 
-  it('is founded by the first peer that asks, or by the next if that one disconnects', () => {
-    const { found, connected } = answering({}, {})
-    assert.deepEqual(
-      [found(other, 'south'), found(third, 'south'), found(third, 'east')],
-      ['south', 'taken', 'east'],
-    )
-    connected.delete(other)
-    assert.equal(found(third, 'south'), 'south')
+  /** Gets a place from these peers. The emitter reports each later request that one of them has answered. */
+  async function place(peers: ReturnType<typeof answering>[]): Promise<EventEmitter> {
+    const asked = new EventEmitter()
+    const mesh = meshWith({
+      addresses: () => [at('10.0.2.1')],
+      peers: () => peers.map((_, i) => peerId(`${i}`)),
+      askPlacement: async (peer, request) => {
+        const answer = peers[Number(peer)].source(other, request)
+        asked.emit('answered')
+        return answer
+      },
+      answersAt: async () => false,
+      call: () => {},
+    })
+    const asking = { mesh, reporter: { note: () => {}, warn: () => {} }, stop: stopping.signal }
+    assert.ok(await findCluster(RUN, 'attic', asking))
+    return asked
+  }
+
+  it('is known to the follower that leads next', async () => {
+    let state = following()
+    const next = answering({ state: () => state })
+    await place([answering(), next])
+    state = elected(100)
+    assert.deepEqual(askAsNeighbour(next), ['attic'])
   })
 
-  it('is not founded again if one of its peers knows that it has begun', () => {
-    assert.equal(answering({}, {}).found(other, 'lake'), 'taken')
-    assert.equal(among(following()).found(other, 'lake'), 'taken')
-    assert.equal(among({ ...following(), term: 0 }, following()).found(other, 'lake'), 'taken')
-    assert.equal(among().found(other, 'lake'), 'referral')
+  it('reaches a restarted leader, which grants nothing at first', async () => {
+    const peers = [answering()]
+    const asked = await place(peers)
+    let state = elected(1)
+    peers[0] = answering({ state: () => state })
+    assert.equal(askAsNeighbour(peers[0]), 'referral')
+    await once(asked, 'answered')
+    state = elected(100)
+    assert.deepEqual(askAsNeighbour(peers[0]), ['attic'])
   })
 
-  it('is granted only by the upper leader, and only once', () => {
-    const driven = leading({}, [clusterPeer('south'), other])
-    assert.equal(among(driven.state).found(other, 'east'), 'referral')
-    const { found } = among({ ...driven.state, setup: { ...driven.setup, isUpper: true } })
-    assert.deepEqual(
-      [found(other, 'south'), found(other, 'east'), found(third, 'east')],
-      ['taken', 'east', 'taken'],
-    )
+  it('need not be announced once the ledger has it', () => {
+    const { state } = leading({}, [other])
+    const { group } = answering({ state: () => state })
+    assert.equal(group(other, '10.0.2.1', { cluster: 'south' }), 'taken')
   })
 })
-
-for (const hierarchy of [undefined, {}])
-  describe(`A place that an earlier leader granted in a ${hierarchy ? 'hierarchy' : 'flat run'}`, () => {
-    const elected = (beats: number): PeerState => {
-      const { state } = leading()
-      const lead = { ...(state.lead ?? assert.fail()), beats }
-      return { ...state, term: 2, lead, setup: { ...state.setup, isUpper: hierarchy !== undefined } }
-    }
-    const respected = hierarchy ? 'taken' : ['attic']
-    const askAsNeighbour = ({ found, group }: ReturnType<typeof answering>) =>
-      hierarchy ? found(third, 'south') : group(third, '10.0.2.2')
-    let stopping: AbortController
-    beforeEach(() => {
-      stopping = new AbortController()
-    })
-    afterEach(() => stopping.abort())
-
-    /** Gets a place from these peers. The emitter reports each later request that one of them has answered. */
-    async function place(peers: ReturnType<typeof answering>[]): Promise<EventEmitter> {
-      const asked = new EventEmitter()
-      const mesh = meshWith({
-        addresses: () => [at('10.0.2.1')],
-        peers: () => peers.map((_, i) => peerId(`${i}`)),
-        askPlacement: async (peer, request) => {
-          const answer = peers[Number(peer)].source(other, request)
-          asked.emit('answered')
-          return answer
-        },
-        answersAt: async () => false,
-        call: () => {},
-      })
-      const asking = { mesh, reporter: { note: () => {}, warn: () => {} }, stop: stopping.signal }
-      assert.ok(await (hierarchy ? mayFound('south', asking) : findCluster(RUN, 'attic', asking)))
-      return asked
-    }
-
-    it('is known to the follower that leads next', async () => {
-      let state = following()
-      const next = answering({ states: () => [state] }, hierarchy)
-      await place([answering({}, hierarchy), next])
-      state = elected(100)
-      assert.deepEqual(askAsNeighbour(next), respected)
-    })
-
-    it('reaches a restarted leader, which grants nothing at first', async () => {
-      const peers = [answering({}, hierarchy)]
-      const asked = await place(peers)
-      let state = elected(1)
-      peers[0] = answering({ states: () => [state] }, hierarchy)
-      assert.equal(askAsNeighbour(peers[0]), 'referral')
-      await once(asked, 'answered')
-      state = elected(100)
-      assert.deepEqual(askAsNeighbour(peers[0]), respected)
-    })
-
-    it('need not be announced once the ledger has it', () => {
-      const { state, setup } = leading({}, [clusterPeer('south'), other])
-      const { ask, group } = answering(
-        { states: () => [{ ...state, setup: { ...setup, isUpper: true } }] },
-        hierarchy,
-      )
-      const answer = hierarchy
-        ? ask(other, { kind: 'found', cluster: 'south', isGranted: true })
-        : group(other, '10.0.2.1', { cluster: 'south' })
-      assert.equal(answer, 'taken')
-    })
-  })
 
 /** A newcomer's mesh, which gives these answers in turn. Only the peers in `near` answer on its network. */
 function scripted(answers: (Placement | Referral)[], near: readonly string[] = []) {
@@ -237,7 +186,7 @@ function scripted(answers: (Placement | Referral)[], near: readonly string[] = [
   const mesh = meshWith({
     peers: () => [other],
     askPlacement: async (_, request) => {
-      if (request.kind === 'group') requests.push(structuredClone(request))
+      requests.push(structuredClone(request))
       return answers.shift() ?? { kind: 'taken' }
     },
     answersAt: async (peer) => near.includes(peer),
@@ -297,10 +246,5 @@ describe('A peer that asks for its cluster', () => {
     announceCluster(RUN, 'attic', 'south', asking.mesh)
     assert.equal(requests[0].cluster, 'south')
     assert.ok(requests[0].addresses.includes(at('10.0.1.1')))
-  })
-
-  it('founds a swarm only if that is granted', async () => {
-    const { asking } = scripted([{ kind: 'taken' }, granted('south')])
-    assert.deepEqual([await mayFound('south', asking), await mayFound('south', asking)], [false, true])
   })
 })

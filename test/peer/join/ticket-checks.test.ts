@@ -39,7 +39,7 @@ function checksOf(driven: Driven): TicketChecks {
     })
     return () => clearImmediate(timer)
   }
-  return Object.assign(new TicketChecks({ now: () => driven.at, later }), { cores: () => [coreOf(driven)] })
+  return Object.assign(new TicketChecks({ now: () => driven.at, later }), { core: coreOf(driven) })
 }
 
 const show = (checks: TicketChecks, applicant: Applicant, isVisit = false, candidates: PeerId[] = []) =>
@@ -157,7 +157,7 @@ describe('A ticket without limits', () => {
   it('is confirmed by a founder that is still starting, unlike one with limits, but not once the run has begun', async () => {
     const checks = Object.assign(checksOf(voter(founder, three)), { hasFounded: true })
     assert.equal(await show(checks, guest), 'unconfirmed')
-    checks.cores = () => []
+    checks.core = null
     assert.deepEqual([await show(checks, guest), await show(checks, first)], ['confirmed', 'unconfirmed'])
   })
 })

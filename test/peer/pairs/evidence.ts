@@ -16,7 +16,6 @@ import type { FeatureId } from '../../../src/protocol/swarmfile/features.js'
 import { rulesAmong } from '../../protocol/swarmfile/pairs.js'
 
 export const settings: Partial<Record<FeatureId, readonly string[]>> = {
-  hierarchy: ['hierarchy.contributions=4', 'stop.versions=12'],
   recipe: ['recipe=auto'],
   private: ['data.at=home', 'data.leastTokens=1'],
   loop: ['model={kind: loop}'],
@@ -43,7 +42,6 @@ const adapterParameters = 2 * 2 * (2 * (32 + 32) + 2 * (32 + 16) + 3 * (32 + 88)
  * its updates, and `holder` does not train.
  */
 const signs: Partial<Record<FeatureId, (run: Evidence) => boolean>> = {
-  hierarchy: (run) => run.entries('merge').some(({ payload, sent }) => payload !== null && sent !== null),
   recipe: (run) =>
     run.entries('tune').length > 0 &&
     run.rounds.some(({ plan }) => plan !== undefined) &&

@@ -31,7 +31,7 @@ export async function runReal(
 ): Promise<void> {
   const { has } = evidence
   const others = [
-    ...(has('hierarchy', 'apart', 'aggregate') ? ['branta'] : []),
+    ...(has('apart', 'aggregate') ? ['branta'] : []),
     // A tab joins no team, so the founder needs another mate.
     ...(has('aggregate') && has('tabs') ? ['chen'] : []),
     ...(has('probes') ? ['faulty'] : []),

@@ -1,6 +1,5 @@
 // Runs features together in virtual time, with the toy task or with real gradients.
 import assert from 'node:assert/strict'
-import { SimulatedHierarchy } from '../../../src/lab/simulator/hierarchy.js'
 import { quietNetwork } from '../../../src/lab/simulator/network.js'
 import type { SimulatedReport } from '../../../src/lab/simulator/options.js'
 import type { Device } from '../../../src/lab/simulator/peer.js'
@@ -51,7 +50,7 @@ export async function simulate({ run, figures, text, ...parts }: Parts, evidence
     network,
     report: (one: SimulatedReport) => void reports.push(one),
   }
-  const swarm = (has('hierarchy') ? new SimulatedHierarchy(options) : new SimulatedSwarm(options)).startAll()
+  const swarm = new SimulatedSwarm(options).startAll()
   if (has('apart')) {
     swarm.clock.after(8_000, () => swarm.cut('branta'))
     swarm.clock.after(42_000, () => swarm.mend('branta'))

@@ -74,7 +74,6 @@ function executorOver(methods: Partial<Mesh>, fragments = 1) {
     deltaBase: async () => ({}),
     parameters: 2,
     fragments,
-    upperModel: null,
   })
   const executor = new Executor({
     aggregates: new Aggregates({} as AggregateParts),

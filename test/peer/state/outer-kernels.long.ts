@@ -53,7 +53,7 @@ function assertSameBits(
     const version = plain.ledger.version + 1
     const expected = outcomeOf(() => {
       const entry = applied(weight, learningRate)
-      plain = nextSnapshot(plain, entry, ledgerAt(version), [g], { outer: config }, sha256)
+      plain = nextSnapshot(plain, entry, ledgerAt(version), g, { outer: config }, sha256)
       return plain
     })
     assert.equal(
@@ -134,7 +134,7 @@ describe('A step by the kernels', () => {
         const g = Float32Array.from(theta, () => largest)
         if (
           /the outer step to version \d+ failed/.test(
-            outcomeOf(() => nextSnapshot(start, applied(1), ledgerAt(8), [g], { outer: config }, sha256)),
+            outcomeOf(() => nextSnapshot(start, applied(1), ledgerAt(8), g, { outer: config }, sha256)),
           )
         )
           broken += 1
@@ -174,7 +174,7 @@ describe('A step by the kernels with delay compensation', () => {
             open: tableOf(rounds as [AssignmentId, Assignment][]),
           } as LedgerState
           const entry = { ...applied(1), version, staleness: i - own } as ApplyEntry
-          plain = nextSnapshot(plain, entry, ledger, [g], rules, sha256)
+          plain = nextSnapshot(plain, entry, ledger, g, rules, sha256)
           const payload = deliver(steps, g)
           const bases = basesOf(entry, ledger)
           const made = steps.apply({ version, payload, coded: null, weight: 1, bases, spare: null })
@@ -219,7 +219,7 @@ describe('A step by the kernels on a fragment', () => {
           const g = values.slice(start, end)
           const expected = outcomeOf(() => {
             const entry = { ...applied(1), fragment } as ApplyEntry
-            plain = nextSnapshot(plain, entry, ledgerAt(version), [g], rules, sha256)
+            plain = nextSnapshot(plain, entry, ledgerAt(version), g, rules, sha256)
             return plain
           })
           const bytes = codecs.fp32.encode(g)

@@ -76,7 +76,7 @@ const made = Array.from({ length: 9 }, () => contributionOf(vector(parameters, 1
 /** The snapshots of a run that applies these contributions, by the plain implementation. */
 const expected: Snapshot[] = [firstSnapshot(theta, ledgerAt(0), { outer: config }, sha256)]
 for (const [at, { entry, g }] of made.entries())
-  expected.push(nextSnapshot(expected[at], entry, ledgerAt(at + 1), [g], { outer: config }, sha256))
+  expected.push(nextSnapshot(expected[at], entry, ledgerAt(at + 1), g, { outer: config }, sha256))
 /** Bytes as the network leaves them in a file, which counts how often it is closed. */
 function fetchedIn(folder: string, bytes: Uint8Array): FetchedFile & { closed: number } {
   const path = join(folder, contentName(bytes))
@@ -173,7 +173,7 @@ function suite(where: 'in memory' | 'in a file'): void {
     const payload = codecs.int4.encode(g)
     const coded = { ...entry, codec: 'int4', payload: contentName(payload) } as const
     const decoded = codecs.int4.decode(payload, parameters)
-    const plain = nextSnapshot(expected[0], coded, ledgerAt(1), [decoded], { outer: config }, sha256)
+    const plain = nextSnapshot(expected[0], coded, ledgerAt(1), decoded, { outer: config }, sha256)
     assert.deepEqual(await states.apply(coded, ledgerAt(1), payload), digestsOf(plain))
   })
 
@@ -188,7 +188,7 @@ function suite(where: 'in memory' | 'in a file'): void {
       const g = made[at].g.slice(start, end)
       const payload = codecs.fp32.encode(g)
       const entry = { ...made[at].entry, fragment, payload: contentName(payload) }
-      plain = nextSnapshot(plain, entry, ledgerAt(at + 1), [g], rules, sha256)
+      plain = nextSnapshot(plain, entry, ledgerAt(at + 1), g, rules, sha256)
       assert.deepEqual(await states.apply(entry, ledgerAt(at + 1), payload), digestsOf(plain))
     }
     const kept = await wholeOf(states.snapshot(5))

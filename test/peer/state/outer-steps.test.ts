@@ -110,7 +110,7 @@ describe('The steps of the outer state', () => {
         spare: null,
       })
       const g = codec.decode(bytes, length)
-      const plain = nextSnapshot(start, applied(1), ledgerAt(1), [g], { outer: config }, sha256)
+      const plain = nextSnapshot(start, applied(1), ledgerAt(1), g, { outer: config }, sha256)
       assert.equal(stateDigest, plain.stateDigest, codec.name)
     }
   })

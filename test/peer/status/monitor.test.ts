@@ -40,8 +40,6 @@ describe('A watch over the voters', () => {
       paths: peerPaths(folder, 'one'),
       run: runId('ab'.repeat(32)),
       state: () => driven.state,
-      states: () => [driven.state],
-      upper: () => null,
       traffic: () => ({ sent: {}, received: {}, interCluster: 0 }) as never,
       reached: () => [],
       ask: () => Promise.reject(new Error('nobody')),

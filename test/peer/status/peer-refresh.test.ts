@@ -27,7 +27,7 @@ describe('A peer looking for others', () => {
         return []
       },
     }
-    const acquaintances = new PeerRefresh(mesh as Mesh, () => [driven.state])
+    const acquaintances = new PeerRefresh(mesh as Mesh, () => driven.state)
     for (second = 1; second <= 30; second++) mock.timers.tick(1_000)
     acquaintances.close()
     return asked
@@ -87,7 +87,7 @@ describe('A peer looking for others', () => {
       relays: () => relays[check],
       call: (peer) => void dialed.push(peer.slice(3)),
     }
-    const refresh = new PeerRefresh(mesh as Mesh, () => [driven.state])
+    const refresh = new PeerRefresh(mesh as Mesh, () => driven.state)
     for (; check < relays.length; check++) mock.timers.tick(3_000)
     refresh.close()
     return dialed
@@ -121,7 +121,7 @@ describe('A peer looking for others', () => {
       },
       call: (peer, addresses) => void dialed.push({ peer, addresses }),
     }
-    new PeerRefresh(mesh as Mesh, () => [state]).close()
+    new PeerRefresh(mesh as Mesh, () => state).close()
     const plain = { ...state, replica: null, lead: null, replicas: [{ peer: founder, addresses: [] }] }
     let stored: readonly Address[] = []
     const store = {
@@ -130,7 +130,7 @@ describe('A peer looking for others', () => {
         stored = candidates
       },
     }
-    const refresh = new PeerRefresh(mesh as Mesh, () => [plain], store)
+    const refresh = new PeerRefresh(mesh as Mesh, () => plain, store)
     for (let tick = 0; tick < 5; tick++) mock.timers.tick(3_000)
     await setImmediate()
     assert.deepEqual([dialed, asked], [[], []])
@@ -139,7 +139,7 @@ describe('A peer looking for others', () => {
     refresh.close()
     assert.deepEqual(dialed, [{ peer: 'id-open', addresses: [open] }])
     assert.deepEqual(asked, ['a'])
-    const restarted = new PeerRefresh(mesh as Mesh, () => [{ ...plain, replicas: [] }], store)
+    const restarted = new PeerRefresh(mesh as Mesh, () => ({ ...plain, replicas: [] }), store)
     await setImmediate()
     mock.timers.tick(3_000)
     restarted.close()

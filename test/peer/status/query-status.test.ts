@@ -33,8 +33,6 @@ describe('The status of a peer', () => {
       voters: null,
       next: null,
       tolerance: null,
-      above: null,
-      parent: null,
       members: [],
       revoked: [],
       addresses: [],

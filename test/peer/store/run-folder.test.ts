@@ -110,8 +110,7 @@ describe('The folder of a resumed run', () => {
 describe('The paths of a run', () => {
   it("are all inside its folder, and those of a peer inside the peer's own", () => {
     assert.equal(runPaths('r').events, join('r', 'events.jsonl'))
-    const { upper, ...own } = peerPaths('r', 'ada')
-    const paths: string[] = [...Object.values(own), ...Object.values(upper)]
+    const paths: string[] = Object.values(peerPaths('r', 'ada'))
     assert(paths.every((path) => path.startsWith(join('r', 'peers', 'ada'))))
     assert.equal(new Set(paths).size, paths.length)
   })

@@ -9,7 +9,6 @@ import type { EventRecord } from '../../../src/protocol/core/reports.js'
 import { readTicket } from '../../../src/protocol/wire/ticket.js'
 import { PageServer } from '../../../src/views/web/server.js'
 import { openBrowser, openFirefox } from '../../views/web/browsers.js'
-import { hierarchy } from '../clusters.js'
 import { endless, Nest, tinySwarm } from '../peers.js'
 
 /** Runs in the page. Returns the number of updates in the AdamW state that the browser keeps. */
@@ -221,23 +220,6 @@ describe('A browser that opened the link of a run', () => {
     await anas.next('applied', (record) => isHers(record) && record.time > time)
     await page.close()
     await anas.stop()
-  })
-
-  it('works in a cluster of a hierarchical run, and has the model of the run', async () => {
-    const swarm = hierarchy(paced, [
-      ['somateria', 'north'],
-      ['tadorna', 'south'],
-    ])
-    const somateria = nest.start({ name: 'somateria', founder: true, swarm, link: true, listen })
-    const { link = '', ticket } = await somateria.next('listening')
-    const { run, addresses, invitation } = readTicket(ticket ?? '')
-    const tadorna = nest.start({ name: 'tadorna', swarm, run, invitation, bootstrap: addresses })
-    const page = await trainBy(link)
-    await somateria.next('applied', (record) => isHers(record) && record.swarm === 'north')
-    await page.getByText('The model so far').waitFor()
-    await saveModel(page)
-    await page.close()
-    await Promise.all([somateria.stop(), tadorna.stop()])
   })
 
   it('says at once what is wrong with a broken link', async () => {

@@ -197,16 +197,3 @@ describe('A member', () => {
     assert.equal(driven.of('end')[0].outcome, 'finished')
   })
 })
-
-describe('A member of a cluster that replaces its outer state with a snapshot', () => {
-  it("fetches the payload of the cluster's pending report, which the snapshot does not contain", () => {
-    const report = manifestOf(round)
-    const parent = { version: 0, epoch: 0, round: null, contributions: 0, losses: 0, report }
-    const driven = new Driven(setupOf(other)).start(founder, third).from(founder, welcome(asReplica))
-    driven.event({ ...installed, ledger: { ...ledger, parent } })
-    assert.deepEqual(
-      driven.of('hold-payload').map(({ payload, donors }) => [payload, donors]),
-      [[report.payload, [founder, third]]],
-    )
-  })
-})

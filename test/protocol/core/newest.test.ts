@@ -10,9 +10,6 @@ describe('A peer that has downloaded the final model', () => {
       version: 2,
       digest: digestOf(2),
       phase: 'fetching',
-      isLast: true,
-      askedAt: 0,
-      nextFetchAt: 0,
     } as const
     driven.state = { ...driven.state, newest, ...changes }
     driven.event({ type: 'model-ready', version: 2 })

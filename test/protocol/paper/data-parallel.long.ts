@@ -12,7 +12,6 @@ import { registerGradients } from '../../../src/training/engine/gradients.js'
 import { resolveModel } from '../../../src/training/model/config.js'
 import { gpt } from '../../../src/training/model/gpt.js'
 import { batchOf } from '../../training/engine/sessions.js'
-import { assertAllFinished, assertNothingLostOrTwice, hierarchy } from '../swarm/hierarchies.js'
 import { equalDevices, simulate, toyOf } from '../swarm/swarms.js'
 import { assertClose, outerOptions } from './made.js'
 
@@ -64,30 +63,6 @@ describe('A swarm whose workers send gradients', () => {
       })
     }
     assertClose(thetaAt(swarm, k * steps), theta, 1e-5)
-  })
-})
-
-describe('Data-parallel clusters that are workers of an upper swarm', () => {
-  it('train by local SGD, with whole clusters as workers', async () => {
-    const run = hierarchy({
-      changes: {
-        localSteps: 1,
-        grace: 'all',
-        inner: { method: 'gradient', learningRate: 0.05, warmupSteps: 0 },
-        outer: { method: 'adamw', bufferSize: 3 },
-        hierarchy: {
-          contributions: 30,
-          alpha: 1,
-          outer: { method: 'buffered-sgd', learningRate: 1, bufferSize: 3 },
-        },
-        stop: { versions: 9 },
-      },
-    })
-    await run.startAll().run(600_000)
-    assertAllFinished(run)
-    assertNothingLostOrTwice(run)
-    const [{ loss, lossBefore }] = run.upper.of('run-finished')
-    assert.ok(loss !== null && lossBefore !== null && loss < lossBefore / 3, `${lossBefore} -> ${loss}`)
   })
 })
 

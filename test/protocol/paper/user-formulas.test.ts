@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
-import { mergedSlot } from '../../../src/protocol/outer/merge.js'
 import { initialState, optimizerIn } from '../../../src/protocol/outer/optimizer.js'
 import { parseSwarmFile } from '../../../src/protocol/swarmfile/parse.js'
 import { type OuterConfig, runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
@@ -67,7 +66,7 @@ describe('Formulas in a swarm file', () => {
       [{ step: 'thetta = theta - g' }, /no formula computes theta/],
       [{ step, slots: ['m'] }, /no formula computes m/],
       [{ step, constants: { k: 1 } }, /no formula uses k/],
-      [{ step, slots: [mergedSlot] }, /merged is taken/],
+      [{ step, slots: ['weight'] }, /weight is taken/],
       [{ step, slots: ['m'], constants: { m: 1 } }, /constants is invalid: the name m is taken/],
       [{ step, slots: ['a b'] }, /a name has up to 32 letters/],
       [{ step, slots: [...'vwxyz'] }, /slots.* at most 4/],

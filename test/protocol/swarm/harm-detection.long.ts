@@ -63,7 +63,6 @@ describe('A worker that harms the run', () => {
       pid: 1,
       time: new Date(0).toISOString(),
       leads: null,
-      above: null,
     }
     const status = statusOf(state, { ...extras, paths: [], names: new Map() } as Parameters<
       typeof statusOf

@@ -1,7 +1,6 @@
 // A peer revoked by a voter's user is gone for good, whether it was a worker, a voter or the leader.
 import assert from 'node:assert/strict'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
-import { accounts, assertAllAgree, assertNothingLostOrTwice, hierarchy } from './hierarchies.js'
 import { equalDevices, simulate, votersOf } from './swarms.js'
 
 const reason = 'its key was stolen'
@@ -75,30 +74,5 @@ describe('A leader that is to be revoked', () => {
     await swarm.run(swarm.clock.now + 15_000)
     assert.ok(isRevoked(swarm, leader))
     assert.notEqual(swarm.leader(), null)
-  })
-})
-
-describe('A peer that a voter of the upper swarm has revoked', () => {
-  it('is also revoked in its cluster, even if it leads that cluster', async () => {
-    const run = await hierarchy({ changes: { stop: { versions: 2_000 } } })
-      .startAll()
-      .run(12_000)
-    const south = run.cluster('south')
-    run.crash('south-1')
-    await run.runUntil(() => run.speaker('south') !== null)
-    run.start('south-1')
-    await run.run(run.clock.now + 3_000)
-    const leader = run.speaker('south') ?? assert.fail()
-    assert.notEqual(leader, 'south-1')
-    const who = south.peer(leader).id
-    run.upper.handle(run.upper.peer('north-1'), { type: 'shut-out-requested', who, reason })
-    await run.runUntil(() => south.invariants.ledger.revoked[who] !== undefined, run.clock.now + 8_000)
-    assert.equal(south.invariants.ledger.revoked[who], 'it was revoked in the upper swarm')
-    assert.notEqual(run.speaker('south'), leader)
-    const { length } = accounts(run, 'south').counted
-    await run.runUntil(() => accounts(run, 'south').counted.length > length + 1, run.clock.now + 30_000)
-    assert.ok(accounts(run, 'south').counted.length > length + 1, 'its cluster continues to report')
-    assertNothingLostOrTwice(run)
-    assertAllAgree(run)
   })
 })

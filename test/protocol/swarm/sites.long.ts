@@ -224,8 +224,8 @@ describe('What leaves a site', () => {
     const { hear } = memory
     const other = { invitation: swarm.peer('clinic').id, by: swarm.peer('clinic').id }
     const through = { ...other, limits: { site: other.by } }
-    memory.hear = (from, message, channel) =>
-      hear(from, message.type === 'base-ready' ? { ...message, through } : message, channel)
+    memory.hear = (from, message) =>
+      hear(from, message.type === 'base-ready' ? { ...message, through } : message)
     await swarm.run(60_000)
     const inTeams = new Set(ofLab(swarm).flatMap(({ parts = [] }) => parts.map(({ worker }) => worker)))
     assert.deepEqual([inTeams.has('lab-2'), inTeams.has('lab-3')], [false, true])

@@ -9,7 +9,6 @@ import { PlainView } from '../../../src/views/terminal/plain.js'
 import { applyRecord } from '../../../src/views/web/apply-record.js'
 import { emptyHistory } from '../../../src/views/web/history.js'
 import { Paper, show } from '../../views/terminal/paper.js'
-import { hierarchy, latestMs } from './hierarchies.js'
 import { parts } from './parts.js'
 
 /** What JavaScript prints for a value that is missing or is not a string. */
@@ -44,22 +43,11 @@ describe('The printed output', () => {
       assertNoGaps(transcript(lines, { nameOf: (id) => id, everything: true }).split('\n'))
       const records = lines.flatMap(({ at, peer, effects }) =>
         effects.flatMap((effect) =>
-          effect.type === 'report' ? [recordOf({ ...effect.report, at, peer }, null)] : [],
+          effect.type === 'report' ? [recordOf({ ...effect.report, at, peer })] : [],
         ),
       )
       assertNoGaps(inTerminal(records))
       assertNoGaps(onPage(records))
-    }
-  })
-
-  it('of a hierarchical run never contains undefined, null or [object Object]', async () => {
-    const records: EventRecord[] = []
-    await hierarchy({ report: (report, swarm) => records.push(recordOf(report, swarm)) })
-      .startAll()
-      .run(latestMs)
-    for (const lines of [inTerminal(records), onPage(records)]) {
-      assertNoGaps(lines)
-      assert.ok(lines.some((line) => line.includes('upper swarm')))
     }
   })
 })

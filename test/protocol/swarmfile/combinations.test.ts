@@ -49,7 +49,7 @@ describe('The table of features', () => {
   })
 
   it('reads a file whose values have the wrong types', () => {
-    assert.deepEqual(refusals({ inner: 3, data: null, hierarchy: null, align: false, given: 1 }), [])
+    assert.deepEqual(refusals({ inner: 3, data: null, fragments: null, align: false, given: 1 }), [])
   })
 })
 

@@ -35,7 +35,6 @@ describe('A swarm file that chooses no outer method', () => {
   it('gets no default that conflicts with what it sets', () => {
     assert.deepEqual(settings('run.fragments.count=2'), ['auto', 'auto', undefined, undefined])
     assert.deepEqual(settings('run.model.kind=loop'), ['auto', 'auto', undefined, true])
-    assert.deepEqual(settings('run.hierarchy={}'), [undefined, 'fp32', undefined, undefined])
   })
 
   it('is still told about values of the wrong type', () => {

@@ -68,9 +68,9 @@ describe('A swarm file', () => {
       /run\.compression\.downlink: int4 cannot be combined with run\.roundsAhead: 1/,
     ],
     [
-      'fragments in a hierarchical run',
-      'run: { fragments: { count: 2 }, hierarchy: {} }',
-      /run\.fragments cannot be combined with run\.hierarchy, because .*; remove it with --set run\.fragments=null/,
+      'what to write in place of a hierarchy',
+      'run: { hierarchy: { contributions: 6 } }',
+      /line 8: unknown key run\.hierarchy; .*remove it and set run\.outer\.aggregate: true/,
     ],
     [
       'Muon for a model without blocks',
@@ -162,19 +162,9 @@ describe('A swarm file', () => {
       /line 8: run\.outer: activation \(c\) is 0\.3, but Alg\. 3 requires a value between 0 and 1\/N = 0\.25/,
     ],
     [
-      'invalid options for the outer method of the upper swarm',
-      'run: { hierarchy: { outer: { activation: 0.3 } } }',
-      /run\.hierarchy\.outer: activation \(c\) is 0\.3/,
-    ],
-    [
       'an outer method without an option that it requires',
       'run: { outer: { method: adam } }',
       /run\.outer\.learningRate is missing: the default of 0\.7 does not suit adam; set a value/,
-    ],
-    [
-      'peers that train apart in a hierarchical run',
-      'run: { apart: train, hierarchy: {} }',
-      /run\.apart: train cannot be combined with run\.hierarchy, because clusters always wait .* --set run\.apart=null/,
     ],
     [
       'delay compensation combined with fragments',
@@ -268,19 +258,17 @@ describe('A swarm file', () => {
       'links: [{ between: [a, b], bytesPerSecond: 9 }, { between: [b, a], bytesPerSecond: 8 }]',
       /links\.1\.between joins the same clusters as links\.0/,
     ],
-    [
-      'a hierarchical run with a limit in local steps',
-      'run: { hierarchy: {}, stop: { steps: 100 } }',
-      /run\.stop\.steps: 100 cannot be combined with run\.hierarchy, .* another limit/,
-    ],
   ]
   for (const [what, line, expected] of mistakes)
     it(`is refused with a message about ${what}`, () =>
       assert.match(problemsWith(`${small}${line}\n`), expected))
 
-  it('is refused if a cluster of a hierarchical run has no peers, and names it', () => {
-    const file = small.replace('cluster: b', 'cluster: a')
-    assert.match(problemsWith(`${file}run: { hierarchy: {} }\n`), /cluster b has no peers/)
+  it('says the same about a hierarchy in --set', () => {
+    for (const set of ['run.hierarchy={}', 'run.hierarchy.contributions=2', 'run.hierarchy=null'])
+      assert.match(
+        problemsWith(small, [set]),
+        /unknown key run\.hierarchy; .*set run\.outer\.aggregate: true/,
+      )
   })
 
   it('is refused if peers share a name or are in unknown clusters, and names them', () => {

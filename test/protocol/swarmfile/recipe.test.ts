@@ -52,12 +52,6 @@ describe('A swarm file with a recipe', () => {
       /each needs a shard of its own/,
     )
   })
-
-  it('is refused with a hierarchy, with a remedy that works', () => {
-    const set = ['run.recipe=auto', 'run.hierarchy.contributions=2']
-    const [, remedy] = /needs one leader .* --set (\S+)/.exec(problemsWith(small, set)) ?? assert.fail()
-    assert.equal(parseSwarmFile(small, 'test.yaml', [...set, remedy]).run.recipe, undefined)
-  })
 })
 
 describe('A swarm file without a recipe', () => {

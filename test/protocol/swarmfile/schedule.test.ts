@@ -13,11 +13,6 @@ describe('The learning-rate schedule', () => {
     assert.equal(steps({ localSteps: 20, stop: { versions: 18 } }), 360)
   })
 
-  it('counts every contribution in the reports of clusters if the run is hierarchical', () => {
-    const hierarchy = { contributions: 6 }
-    assert.equal(steps({ localSteps: 20, stop: { versions: 18 }, hierarchy }), 2_160)
-  })
-
   it('does not count tokens for the steps that PALSGD takes without a gradient', () => {
     const pull = { probability: 0.2 }
     assert.equal(tokensPerStep(innerSchema.parse({ batch: 8, pull }), 100), 640)

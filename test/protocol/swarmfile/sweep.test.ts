@@ -196,11 +196,6 @@ describe('A sweep', () => {
       /line 8: run\.startPeers is 3, but the file has 2 peers, so the run would never start/,
     ],
     [
-      'partitions in a hierarchical run',
-      `${small}run: { hierarchy: {} }\nfaults: { partitions: 1 }`,
-      /line 9: faults\.partitions is 1, but in virtual time the clusters of run\.hierarchy cannot be cut off; set it to 0/,
-    ],
-    [
       'every row excluded',
       `${small}sweep: { except: [{ H: long }], vary: { H: { long: {} } } }`,
       /line 8: sweep\.except excludes every row/,
@@ -254,11 +249,11 @@ describe('A sweep', () => {
   for (const [what, text, expected] of mistakes)
     it(`is refused with ${what}`, () => assert.match(problemsOf(text), expected))
 
-  it('of real processes allows partitions in hierarchical runs and missing links, unlike virtual time', () => {
+  it('of real processes allows missing links, unlike virtual time', () => {
     const real = (more: string) =>
       parseSweep(new SwarmDocument(small + more, 'test.yaml'), false, unattendedChecks)
-    const file = 'run: { hierarchy: {} }\nfaults: {}\nlinks: [{ within: a, bytesPerSecond: 9 }]'
-    assert.match(problemsOf(small + file), /faults\.partitions is 3/)
+    const file = 'links: [{ within: a, bytesPerSecond: 9 }]'
+    assert.match(problemsOf(small + file), /links has no entry for a and b/)
     assert.equal(real(file).settings.length, 1)
     assert.throws(() => real('run: { startPeers: 3 }'), /the run would never start/)
   })

@@ -105,7 +105,6 @@ export const entries: fc.Arbitrary<Entry> = fc.oneof(
     reason: text,
   }),
   record({ ...place, kind: fc.constant('redeem' as const), invitation: peers, peer: peers }),
-  record({ ...place, kind: fc.constant('close' as const), tickets: fc.array(peers, { maxLength: 3 }) }),
   record({ ...place, kind: fc.constant('forget' as const), peer: peers }),
   record({ ...place, kind: fc.constant('revoke' as const), who: peers, reason: text }),
   record({
@@ -151,16 +150,6 @@ export const entries: fc.Arbitrary<Entry> = fc.oneof(
   record({ ...place, kind: fc.constant('refuse' as const), ...settled, stale: fc.constant(true as const) }),
   record({ ...place, kind: fc.constant('expire' as const), ...settled }),
   record({ ...place, kind: fc.constant('validate' as const), version: whole, loss: number }),
-  record({ ...place, kind: fc.constant('report' as const), manifest: manifests }),
-  record({
-    ...place,
-    kind: fc.constant('merge' as const),
-    round: record({ id: assignments, base: whole, steps: fc.integer({ min: 1, max: 1e6 }) }),
-    payload: fc.option(hashes),
-    sent: fc.option(record({ payload: hashes, codec: fc.constantFrom(...codecNames) })),
-    afresh: fc.boolean(),
-    version: whole,
-  }),
   record({ ...place, kind: fc.constant('finish' as const), reason: text, ok: fc.boolean() }),
 )
 
@@ -267,7 +256,6 @@ export const messages: fc.Arbitrary<Message> = fc.oneof(
     reason: text,
   }),
   record({ type: fc.constant('shut-out' as const), who: peers, reason: text }),
-  record({ type: fc.constant('closed' as const), tickets: fc.array(peers, { maxLength: 3 }) }),
   record({ type: fc.constant('offer' as const), manifest: manifests }),
   record({ type: fc.constant('base-ready' as const), through: fc.constant(null), assignment: assignments }),
   record({ type: fc.constant('part-ready' as const), manifest: manifests }),
@@ -282,14 +270,6 @@ export const messages: fc.Arbitrary<Message> = fc.oneof(
     emulated: positive,
     bytesSent: fc.dictionary(names, positive, { maxKeys: 5, noNullPrototype: true }),
     interClusterBytes: positive,
-  }),
-  record({
-    type: fc.constant('farewell' as const),
-    utilisation: positive,
-    emulated: positive,
-    bytesSent: fc.constant({}),
-    interClusterBytes: positive,
-    steps: whole,
   }),
 )
 

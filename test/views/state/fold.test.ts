@@ -1,17 +1,15 @@
 // The state of a swarm that all views show.
 import assert from 'node:assert/strict'
 import { peerId } from '../../../src/base/ids.js'
-import { clusterPeer } from '../../../src/peer/runtime/upper/speakers.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import type { StopConfig } from '../../../src/protocol/swarmfile/stop-schema.js'
 import { afterRecord, beforeResuming, withoutPeer } from '../../../src/views/state/fold.js'
 import { totalBytes } from '../../../src/views/state/peer-state.js'
 import { progressOf, remainingMs } from '../../../src/views/state/progress.js'
-import { isCluster, peerOf } from '../../../src/views/state/swarm-state.js'
+import { peerOf } from '../../../src/views/state/swarm-state.js'
 import {
   applied,
   at,
-  clusterRecords,
   endRecords,
   joined,
   outlook,
@@ -112,21 +110,6 @@ describe('The state of a swarm', () => {
     assert.equal(end.finished?.versions, 12)
     assert.equal(peerOf(end, 'branta').account?.emulated, 0.4)
     assert.equal(end.checkpoint, 'runs/trio/checkpoints/12.safetensors')
-  })
-
-  it('counts the local steps of peers in a hierarchical run, but does not show clusters as peers', () => {
-    const hierarchical = stateAfter(clusterRecords())
-    assert.deepEqual([hierarchical.version, hierarchical.steps], [1, 20])
-    assert.deepEqual(
-      hierarchical.peers.map(({ name }) => name),
-      ['anser', 'branta'],
-    )
-    // The run's version 1 is not the same as the cluster's.
-    assert.equal(peerOf(hierarchical, 'anser').contributions, 1)
-  })
-
-  it('recognises clusters by their ids in the upper swarm', () => {
-    assert.ok(isCluster(clusterPeer('north')) && !isCluster('id-north'))
   })
 
   it('marks a peer whose process has ended', () => {

@@ -31,7 +31,7 @@ describe('A history that arrives late', () => {
       fc.property(fc.shuffledSubarray(twice, { minLength: 200 }), (records) => {
         const state = recalled(records)
         assert.deepEqual(
-          [state.steps, peerOf(state, 'anser').contributions, state.counted[''], state.nowMs],
+          [state.steps, peerOf(state, 'anser').contributions, state.counted, state.nowMs],
           [1_000, 100, [[1, 100]], here.nowMs],
         )
       }),

@@ -4,7 +4,6 @@ import pc from 'picocolors'
 import { assignmentId, peerId } from '../../../src/base/ids.js'
 import type { Limits } from '../../../src/protocol/core/ledger/entries.js'
 import type { EventRecord } from '../../../src/protocol/core/reports.js'
-import { afterRecord } from '../../../src/views/state/fold.js'
 import { unseenSwarm } from '../../../src/views/state/swarm-state.js'
 import { PlainView } from '../../../src/views/terminal/plain.js'
 import { summaryLines } from '../../../src/views/terminal/summary.js'
@@ -153,39 +152,5 @@ describe('The plain view with --verbose', () => {
     ])
     assert.equal(paper.lines.length, 1)
     assert.ok(!paper.text.includes('\u001b'))
-  })
-})
-
-describe('The plain view of a hierarchical run', () => {
-  it('shows which cluster a line is about, and only counts versions of the upper swarm', () => {
-    const paper = new Paper()
-    const leads = (swarm: string | undefined, leader: string): EventRecord => ({
-      ...at(1, leader, {
-        type: 'leader',
-        term: 1,
-        leader,
-        id: peerId(`id-${leader}`),
-        reason: 'it was chosen',
-      }),
-      ...(swarm !== undefined && { swarm }),
-    })
-    const records: EventRecord[] = [
-      ...names.map((name) => joined(0, name)),
-      leads('north', 'branta'),
-      leads('south', 'cygnus'),
-      leads(undefined, 'anser'),
-      { ...applied(2, 40, 'branta'), swarm: 'north' },
-      { ...applied(3, 1, 'anser'), worker: 'north' } as EventRecord,
-      {
-        ...at(4, 'branta', { type: 'merged', version: 41, round: assignmentId(9), above: 1 }),
-        swarm: 'north',
-      },
-    ]
-    show(new PlainView(paper, 'verbose'), records)
-    assert.match(paper.text, /branta +\[north\] branta leads term 1/)
-    assert.match(paper.text, /cygnus +\[south\] cygnus leads term 1/)
-    assert.match(paper.text, /anser +anser leads term 1/)
-    assert.match(paper.text, /branta +\[north\] merges version 1 of the upper swarm, as version 41/)
-    assert.equal(records.reduce(afterRecord, unseenSwarm()).version, 1)
   })
 })

@@ -2,9 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { peerId, runId } from '../../../src/base/ids.js'
-import { type PeerStatus, unknownSwarmStatus } from '../../../src/protocol/ports/status.js'
+import type { PeerStatus } from '../../../src/protocol/ports/status.js'
 import { connectionsOf, type LocalPeer } from '../../../src/views/web/connections.js'
 import { layoutOf, nameHeight, roomForName } from '../../../src/views/web/layout.js'
+import { blankStatus } from '../../peer/status/blank-status.js'
 
 const noNames = { names: {} }
 const nowMs = Date.parse('2026-01-01T00:01:00.000Z')
@@ -16,15 +17,13 @@ const id = (name: string) => peerId(`id-${name}`)
 /** A peer with connections to all others. */
 function local(name: Name, { isRunning = true, silentMs = 0 } = {}): LocalPeer {
   const status: PeerStatus = {
-    ...unknownSwarmStatus,
+    ...blankStatus,
     name,
     id: id(name),
     cluster: clusters[name],
     pid: 1,
     run: runId('0'.repeat(64)),
     time: new Date(nowMs - silentMs).toISOString(),
-    above: null,
-    parent: null,
     members: names.map((member) => ({
       name: member,
       id: id(member),

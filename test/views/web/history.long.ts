@@ -4,20 +4,11 @@ import { assignmentId, hash, peerId } from '../../../src/base/ids.js'
 import type { EventRecord } from '../../../src/protocol/core/reports.js'
 import { beforeResuming } from '../../../src/views/state/fold.js'
 import { silentMs } from '../../../src/views/state/peer-state.js'
-import { clusterOf, peerOf } from '../../../src/views/state/swarm-state.js'
+import { peerOf } from '../../../src/views/state/swarm-state.js'
 import { applyRecord } from '../../../src/views/web/apply-record.js'
 import { emptyHistory, type History } from '../../../src/views/web/history.js'
 import type { PageRecord } from '../../../src/views/web/records.js'
-import {
-  applied,
-  at,
-  clusterRecords,
-  endRecords,
-  runRecords,
-  stepLoss,
-  timeAt,
-  validated,
-} from '../records.js'
+import { applied, at, endRecords, runRecords, stepLoss, timeAt, validated } from '../records.js'
 
 function historyOf(...records: readonly PageRecord[]): History {
   const history = emptyHistory()
@@ -91,21 +82,6 @@ describe('The history of a run', () => {
     assert.deepEqual(Object.values(peers), [['anser', 'branta'], ['cygnus']])
   })
 
-  it('counts the local steps in the clusters of a hierarchical run, and their reports separately', () => {
-    const history = historyOf(...clusterRecords())
-    assert.deepEqual(
-      history.state.peers.map(({ name }) => name),
-      ['anser', 'branta'],
-    )
-    assert.equal(history.state.version, 1)
-    // Two contributions of 10 steps each. The report that sums them up adds none.
-    assert.equal(history.state.steps, 20)
-    const { leader, version, reports, contributions } = clusterOf(history.state, 'north')
-    assert.deepEqual([leader, version, reports, contributions], ['branta', 2, 1, 2])
-    assert.equal(history.state.leader, 'anser')
-    assert.match(history.ledger[0].text, /^north: /)
-  })
-
   it('shows a peer as gone once its process has ended, whatever the leader still says about it', () => {
     const killed: PageRecord = {
       type: 'note',
@@ -156,7 +132,7 @@ describe('The history of a run', () => {
   })
 
   it('goes on from its JSON as it does on the server', () => {
-    const records = [...runRecords(12), ...clusterRecords(), ...endRecords()]
+    const records = [...runRecords(12), ...endRecords()]
     const copy = (history: History): History => JSON.parse(JSON.stringify(history))
     for (let sent = 0; sent < records.length; sent++) {
       const inBrowser = copy(historyOf(...records.slice(0, sent)))

@@ -4,7 +4,7 @@ import { applyRecord } from '../../../src/views/web/apply-record.js'
 import { barsOf, neighbour, rowsOf } from '../../../src/views/web/bars.js'
 import { emptyHistory } from '../../../src/views/web/history.js'
 import { ticksOf } from '../../../src/views/web/ticks.js'
-import { clusterRecords, stepLoss } from '../records.js'
+import { joined, stepLoss } from '../records.js'
 
 describe('A time axis', () => {
   const seconds = (from: number, to: number, most: number) =>
@@ -24,13 +24,10 @@ describe('A time axis', () => {
 describe('The timeline', () => {
   const scale = { fromMs: 0, toMs: 10_000, left: 100, right: 1_100 }
 
-  it('has a row for each peer, and one above them for a cluster that is a worker', () => {
+  it('has a row for each peer, sorted by name', () => {
     const history = emptyHistory()
-    for (const record of clusterRecords()) applyRecord(history, record)
-    assert.deepEqual(
-      rowsOf(history).map(({ name, isCluster }) => (isCluster ? `[${name}]` : name)),
-      ['[north]', 'anser', 'branta'],
-    )
+    for (const name of ['peer-10', 'peer-9', 'anser']) applyRecord(history, joined(1, name))
+    assert.deepEqual(rowsOf(history), ['anser', 'peer-9', 'peer-10'])
   })
 
   it('can be explored with the arrow keys, from round to round and from peer to peer', () => {

@@ -1,12 +1,10 @@
 // Injects faults in virtual time, on the same schedule as in a real run of the file.
 
-import { UserError } from '../../../base/user-error.js'
 import type { EventRecord } from '../../../protocol/core/reports.js'
 import type { FaultRecord } from '../../../protocol/records.js'
 import type { SwarmFile } from '../../../protocol/swarmfile/schema.js'
 import { FaultRunner } from '../../faults/runner.js'
 import { cutsIn, faultsOf } from '../../faults/schedule.js'
-import { SimulatedHierarchy } from '../../simulator/hierarchy.js'
 import type { SimulatedSwarm } from '../../simulator/swarm.js'
 import { timeAt } from './virtual-records.js'
 
@@ -19,10 +17,9 @@ const strandedMs = 60_000
 export class VirtualFaults {
   readonly #runner: FaultRunner
 
-  /** @throws UserError for faults that are not possible in virtual time */
   constructor(
     private readonly file: SwarmFile,
-    private readonly swarm: SimulatedSwarm | SimulatedHierarchy,
+    private readonly swarm: SimulatedSwarm,
     record: (record: FaultRecord) => void,
   ) {
     const { clock } = swarm
@@ -34,7 +31,7 @@ export class VirtualFaults {
         // No faults at the end of a run: a leader that crashed now would be alone after its restart, because
         // the others exit once they have reported.
         up: () => (this.#isEnding() ? [] : this.#up()),
-        leader: () => (swarm instanceof SimulatedHierarchy ? swarm.upper : swarm).leader(),
+        leader: () => swarm.leader(),
         clusterOf: (peer) => clusterOf.get(peer) ?? '',
         kill: (peer) => swarm.crash(peer),
         restart: (peer) => swarm.start(peer),
@@ -57,7 +54,7 @@ export class VirtualFaults {
   /** Receives the records of all peers. */
   heard(record: EventRecord): void {
     this.#runner.heard(record, this.file)
-    if (record.type === 'run-finished' && record.swarm === undefined)
+    if (record.type === 'run-finished')
       this.swarm.clock.after(strandedMs, () => {
         for (const name of this.#up()) this.swarm.crash(name)
       })
@@ -78,14 +75,8 @@ export class VirtualFaults {
   }
 }
 
-function networkOf({ faults }: SwarmFile, swarm: SimulatedSwarm | SimulatedHierarchy) {
+function networkOf({ faults }: SwarmFile, swarm: SimulatedSwarm) {
   if (faults === undefined || cutsIn(faults) === 0) return null
-  if (swarm instanceof SimulatedHierarchy)
-    throw new UserError(
-      'config',
-      'in virtual time the clusters of a hierarchical run cannot be cut off from each other',
-      'set faults.partitions to 0 and remove faults.parting, or run the file with skein up',
-    )
   const change = (from: string, to: string, { flow }: { readonly flow?: string }) => {
     const way = [swarm.peer(from), swarm.peer(to)] as const
     if (flow === 'open') swarm.network.unblock(...way)

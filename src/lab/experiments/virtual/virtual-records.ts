@@ -4,12 +4,10 @@ import type { SimulatedReport } from '../../simulator/options.js'
 
 export const timeAt = (ms: number): string => new Date(ms).toISOString()
 
-/** @param swarm the cluster, if the report comes from a cluster's own swarm */
-export function recordOf({ at, peer, ...report }: SimulatedReport, swarm: string | null): EventRecord {
-  const about = swarm === null ? {} : { swarm }
+export function recordOf({ at, peer, ...report }: SimulatedReport): EventRecord {
   // These records name the peer that they are about, although the leader writes them.
   const name = report.type === 'joined' || report.type === 'left' ? report.name : peer
-  return { time: timeAt(timeOfEvent(at, report)), peer: name, ...about, ...report } as EventRecord
+  return { time: timeAt(timeOfEvent(at, report)), peer: name, ...report } as EventRecord
 }
 
 /** The steps of a round are reported together at its end, so the time of each has to be reconstructed. */

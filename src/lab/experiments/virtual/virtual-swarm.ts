@@ -16,7 +16,6 @@ import { LinkQueues } from '../../../protocol/swarmfile/link-queues.js'
 import { isPrivate } from '../../../protocol/swarmfile/private.js'
 import type { SwarmFile } from '../../../protocol/swarmfile/schema.js'
 import type { VirtualClock } from '../../simulator/clock.js'
-import { SimulatedHierarchy } from '../../simulator/hierarchy.js'
 import { hostCosts } from '../../simulator/host-costs.js'
 import type { SimulationOptions } from '../../simulator/options.js'
 import type { Device } from '../../simulator/peer.js'
@@ -63,11 +62,11 @@ const localNetwork = {
   bytesPerSecond: Number.POSITIVE_INFINITY,
 }
 
-/** More than enough for the founder to become leader of its own swarm. */
+/** More than enough for the founder to become leader. */
 const founderHeadStartMs = 1_000
 
 /** Creates the swarm without starting its peers. */
-export function virtualSwarm(file: SwarmFile, virtual: VirtualSwarm): SimulatedSwarm | SimulatedHierarchy {
+export function virtualSwarm(file: SwarmFile, virtual: VirtualSwarm): SimulatedSwarm {
   const { run, links } = file
   const { figures, task, record, clock, scale } = virtual
   const devices = devicesOf(file, figures).map((device, at) => ({
@@ -75,7 +74,7 @@ export function virtualSwarm(file: SwarmFile, virtual: VirtualSwarm): SimulatedS
     siteData: virtual.siteData?.[at],
     site: firstOfSite(file, virtual, at),
   }))
-  const common = {
+  return new SimulatedSwarm({
     // In a federated run, the key also says which simulated machines are one site.
     run: isPrivate(run) ? run : fitToWorkers(run, file),
     devices,
@@ -87,17 +86,15 @@ export function virtualSwarm(file: SwarmFile, virtual: VirtualSwarm): SimulatedS
     figures,
     sizeOf: messageBytes,
     checkpoint: checkpointing(virtual),
-  }
-  if (run.hierarchy === undefined)
-    return new SimulatedSwarm({ ...common, report: (report) => record(recordOf(report, null)) })
-  return new SimulatedHierarchy({ ...common, report: (report, swarm) => record(recordOf(report, swarm)) })
+    report: (report) => record(recordOf(report)),
+  })
 }
 
 /**
  * Starts the founder, and the others once it leads, as `skein up` does. The first peers to join become
  * replicas, so peers are spaced out enough to join in the order of the file, whatever their latency.
  */
-export function startAll({ peers, links }: SwarmFile, swarm: ReturnType<typeof virtualSwarm>): void {
+export function startAll({ peers, links }: SwarmFile, swarm: SimulatedSwarm): void {
   const [founder, ...others] = peers
   const intervalMs = 1 + Math.max(0, ...links.map(({ latencyMs }) => latencyMs))
   swarm.start(founder.name)
@@ -114,8 +111,8 @@ export class EndWatch {
 
   constructor(private readonly clock: VirtualSwarm['clock']) {}
 
-  heard({ type, swarm }: EventRecord): void {
-    if (type === 'run-finished' && swarm === undefined) this.#finishedAt = this.clock.now
+  heard({ type }: EventRecord): void {
+    if (type === 'run-finished') this.#finishedAt = this.clock.now
   }
 
   readonly isOver = (): boolean => this.clock.now > this.#finishedAt + lingerMs
@@ -192,7 +189,7 @@ export function introduce(
 /** Writes the final record of every peer. */
 export function reportFinalAccounts(
   { peers }: SwarmFile,
-  swarm: SimulatedSwarm | SimulatedHierarchy,
+  swarm: SimulatedSwarm,
   { clock, record }: Pick<VirtualSwarm, 'clock' | 'record'>,
 ): void {
   const all = peers.map(({ name }) => swarm.peer(name))

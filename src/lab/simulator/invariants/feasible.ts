@@ -4,11 +4,9 @@ import type { PeerSetup } from '../../../protocol/core/state.js'
 import type { SimulatedPeer } from '../peer.js'
 import { violated } from './invariant-violation.js'
 
-export function checkFeasible(peer: SimulatedPeer, { self, isUpper }: PeerSetup, effect: Effect): void {
+export function checkFeasible(peer: SimulatedPeer, { self }: PeerSetup, effect: Effect): void {
   const { name, disk } = peer
-  // In the upper swarm all peers are holders, and train in their clusters.
-  const onlyHolds = self.role === 'holder' && !isUpper
-  if (onlyHolds && (effect.type === 'train' || effect.type === 'validate'))
+  if (self.role === 'holder' && (effect.type === 'train' || effect.type === 'validate'))
     violated(`${name} is asked to ${effect.type}, but has no engine`)
   // A site validates the version that it trains from, which like that round may fail.
   if (effect.type === 'validate' && self.siteDataset !== undefined) return

@@ -4,13 +4,7 @@
 import type { Hash, Index, PeerId, Term, Version } from '../../../base/ids.js'
 import { applyEntry } from '../../../protocol/core/ledger/apply-entry.js'
 import { allVoters } from '../../../protocol/core/ledger/configuration.js'
-import {
-  changesTheta,
-  type Entry,
-  type OuterEntry,
-  payloadsOf,
-  verdictsOf,
-} from '../../../protocol/core/ledger/entries.js'
+import { type Entry, type EntryOf, payloadsOf, verdictsOf } from '../../../protocol/core/ledger/entries.js'
 import type { Configuration, LedgerState } from '../../../protocol/core/ledger/ledger.js'
 import { entryAt, lastPoint, termAt } from '../../../protocol/core/ledger/log.js'
 import type { Message } from '../../../protocol/core/messages.js'
@@ -211,18 +205,18 @@ export class Invariants {
     this.#committed.push(entry)
     this.#committedIn.push(memory?.driver.state.term ?? entry.term)
     for (const verdict of verdictsOf(entry)) this.work.settled(verdict)
-    if (changesTheta(entry)) this.#takeOuterStep(entry)
+    if (entry.kind === 'apply') this.#takeOuterStep(entry)
     if (entry.kind === 'admit') this.work.admitted(entry, entry.home && leastSteps(entry.home, this.run))
     if (entry.kind === 'assign') this.work.given(entry.assignment)
   }
 
   /** Computes the vectors that result from the ledger, which every holder of this version must have. */
-  #takeOuterStep(entry: OuterEntry): void {
+  #takeOuterStep(entry: EntryOf<'apply'>): void {
     const before = this.#outer
     if (before === null) return
-    const payloads = payloadsOf(entry).map((payload) => this.#payload(entry, payload))
+    const payload = this.#payload(entry, entry.payload)
     try {
-      this.#outer = this.outerSteps.next(before, entry, this.#ledger, payloads)
+      this.#outer = this.outerSteps.next(before, entry, this.#ledger, payload)
       this.#digestOf.set(this.#ledger.version, this.#outer.stateDigest)
     } catch (error) {
       if (!(error instanceof VersionBroken)) throw error

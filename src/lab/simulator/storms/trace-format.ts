@@ -2,7 +2,7 @@
 
 import type { PeerId } from '../../../base/ids.js'
 import type { Effect, EffectOf, PeerEvent } from '../../../protocol/core/events.js'
-import type { Assignment, Entry, OuterBody } from '../../../protocol/core/ledger/entries.js'
+import type { Assignment, Entry } from '../../../protocol/core/ledger/entries.js'
 import type { Message, Topic } from '../../../protocol/core/messages.js'
 
 export class TraceFormatter {
@@ -95,14 +95,6 @@ export class TraceFormatter {
         return `${this.nameOf(event.applicant.id)} shows its ticket`
       case 'shut-out-requested':
         return `its user revokes ${this.nameOf(event.who)}: ${event.reason}`
-      case 'upper-round':
-        return `round ${event.round.id} of the upper swarm, from upper version ${event.round.base}`
-      case 'upper-finished':
-        return `the upper swarm has finished: ${event.reason}`
-      case 'report-made':
-        return `the report for upper round ${event.manifest.assignment} is ready and durable`
-      case 'report-failed':
-        return `the report for upper round ${event.round} failed: ${event.reason}`
       case 'run-stop-requested':
         return 'asked to stop the whole run'
       case 'stop-requested':
@@ -146,7 +138,7 @@ export class TraceFormatter {
       case 'compact':
         return `compact the ledger up to entry ${effect.base.index}`
       case 'apply-outer':
-        return `take the outer step to version ${effect.version} with ${sourceOf(effect.entry)}`
+        return `take the outer step to version ${effect.version} with ${effect.entry.assignment}`
       case 'fetch-snapshot':
         return `fetch the snapshot of version ${effect.version} from ${effect.donors.map(this.nameOf).join(', ')}`
       case 'probe':
@@ -179,8 +171,6 @@ export class TraceFormatter {
         return 'time a download'
       case 'cut-round-short':
         return 'end the round after this step'
-      case 'make-report':
-        return `prepare the report for upper round ${effect.round.id}`
       case 'aggregate':
         return `averages ${effect.parts.map(({ assignment }) => assignment).join(', ')}`
       case 'publish-contribution':
@@ -240,18 +230,12 @@ export class TraceFormatter {
       case 'refuse':
       case 'expire':
         return `${place} ${entry.kind} ${entry.assignment} from ${this.nameOf(entry.worker)} (${entry.reason})`
-      case 'report':
-        return `${place} report ${entry.manifest.assignment} to the upper swarm`
-      case 'merge':
-        return `${place} merge ${entry.round.id} of the upper swarm${entry.afresh ? ' afresh' : ''}, version ${entry.version}`
       case 'limit':
         return `${place} stop at ${JSON.stringify(entry.stop)}`
       case 'pause':
         return `${place} ${entry.paused ? 'pause' : 'continue'} ${this.nameOf(entry.peer)}`
       case 'redeem':
         return `${place} redeem: a use of ${entry.invitation} for ${this.nameOf(entry.peer)}`
-      case 'close':
-        return `${place} close ${entry.tickets.join(', ')}`
       case 'forget':
         return `${place} forget ${this.nameOf(entry.peer)}`
       case 'speed':
@@ -317,8 +301,6 @@ export class TraceFormatter {
         return `most voters have digest ${short(message.stateDigest)} for version ${message.version}`
       case 'version':
         return `version ${message.version} is ready`
-      case 'model':
-        return `upper version ${message.version} is available`
       case 'best':
         return `version ${message.best.version} is the best`
       case 'homes':
@@ -345,8 +327,6 @@ export class TraceFormatter {
         return `${message.by} stops the whole run`
       case 'stopping':
         return 'stopping with the run'
-      case 'closed':
-        return `closed: ${message.tickets.join(', ')}`
       case 'ask-limit':
         return `stop the run at ${JSON.stringify(message.stop)}`
       case 'branching':
@@ -383,6 +363,3 @@ const short = (hash: string): string => hash.slice(0, 8)
 
 const topicOf = (topic: Topic): string =>
   'cluster' in topic ? `${topic.kind} of ${topic.cluster}` : topic.kind
-
-const sourceOf = (entry: OuterBody): string =>
-  entry.kind === 'apply' ? entry.assignment : `version ${entry.round.base} of the upper swarm`

@@ -140,7 +140,7 @@ export class Visitors {
     const driver = member.memory?.driver
     if (driver === undefined || !member.running) return 'unconfirmed'
     const checks = new TicketChecks(this.#processes.worldOf(member))
-    checks.cores = () => [driver]
+    checks.core = driver
     const candidates = driver.state.connected.filter(
       (id) => path.length < MAX_TICKET_HOPS && !path.includes(id),
     )

@@ -12,6 +12,7 @@ import type { Manifest } from '../../../protocol/core/ledger/manifest.js'
 import type { PeerSetup } from '../../../protocol/core/state.js'
 import type { ApartRecords } from '../../../protocol/inner/apart-records.js'
 import { mergeBatches, mergeChoice, mergeRuleOf, mixBatches } from '../../../protocol/outer/apart.js'
+import type { Mesh } from '../../../protocol/ports/mesh.js'
 import { RoundAborted, type Trainer } from '../../../protocol/ports/trainer.js'
 import { hasHeldOut } from '../../../protocol/swarmfile/data-schema.js'
 import { isPrivate } from '../../../protocol/swarmfile/private.js'
@@ -21,7 +22,6 @@ import type { Dispatch } from '../driver.js'
 import { Positions } from '../positions.js'
 import { reasonOf } from '../reason.js'
 import { type Attempt, type RoundParts, type Rounds, requireTheta } from '../rounds.js'
-import type { SwarmMesh } from '../swarm-mesh.js'
 import { ModelCopies } from './model-copies.js'
 
 export interface ApartParts
@@ -33,7 +33,7 @@ export interface ApartParts
   /** The regular rounds, which use the same trainer. */
   readonly rounds: Pick<Rounds, 'newAttempt' | 'startFrom' | 'waitForTrainer'>
   readonly records: ApartRecords
-  readonly mesh: Pick<SwarmMesh, 'fetch'>
+  readonly mesh: Pick<Mesh, 'fetch'>
   readonly dispatch: Dispatch
 }
 

@@ -2,9 +2,9 @@
 import type { Hash, PeerId } from '../../../base/ids.js'
 import type { Mix } from '../../../protocol/core/apart/state.js'
 import { mixChoice } from '../../../protocol/outer/apart.js'
+import type { Mesh } from '../../../protocol/ports/mesh.js'
 import { fp32 } from '../../../protocol/vectors/fp32.js'
 import type { Positions } from '../positions.js'
-import type { SwarmMesh } from '../swarm-mesh.js'
 
 export class ModelCopies {
   /** Copies of this peer's own model, which other peers may download. */
@@ -13,7 +13,7 @@ export class ModelCopies {
   #theirs: { readonly hash: Hash; values: Float32Array | null } | null = null
 
   constructor(
-    private readonly mesh: Pick<SwarmMesh, 'fetch'>,
+    private readonly mesh: Pick<Mesh, 'fetch'>,
     private readonly positions: Positions,
     private readonly parameters: number,
   ) {}

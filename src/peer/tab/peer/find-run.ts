@@ -14,7 +14,6 @@ import { Membership } from '../../join/membership.js'
 import { whyNoBrowser } from '../../join/startup-tickets.js'
 import type { Reporter } from '../../reporter.js'
 import { reasonOf } from '../../runtime/reason.js'
-import { defaultCluster } from '../../setup.js'
 import { initialBytes } from './tab-text.js'
 
 export interface FoundRun {
@@ -25,8 +24,6 @@ export interface FoundRun {
   /** The member that described the run. It has the text. */
   readonly member: PeerId
   readonly genesis: Genesis
-  /** The cluster to train in. In hierarchical runs it is that of the member. */
-  readonly cluster: string
 }
 
 const askAgainMs = 1_000
@@ -60,10 +57,10 @@ export async function findRun(
     log: () => {},
   })
   try {
-    const { member, genesis, cluster } = await firstAnswer(mesh, ticket)
+    const { member, genesis } = await firstAnswer(mesh, ticket)
     const problem = whyNoBrowser(genesis)
     if (problem !== null) throw new Error(`Browsers cannot train in this run: ${problem}.`)
-    return { mesh, inbox, membership, member, genesis, cluster }
+    return { mesh, inbox, membership, member, genesis }
   } catch (error) {
     await mesh.close()
     throw error
@@ -82,10 +79,7 @@ async function firstAnswer(mesh: Mesh, { run, addresses }: Ticket) {
         answer = await ask()
       }
       if (answer.otherVersion !== undefined) throw new Error(versionRefusal(answer.otherVersion))
-      if (answer.accepted) {
-        const genesis = parseGenesis(answer.genesis)
-        return { member, genesis, cluster: answer.cluster ?? defaultCluster(genesis) }
-      }
+      if (answer.accepted) return { member, genesis: parseGenesis(answer.genesis) }
       failures.push(answer.reason)
     } catch (error) {
       failures.push(reasonOf(error))

@@ -5,12 +5,10 @@ import type { PeerId } from '../../../base/ids.js'
 import { sha256 } from '../../../base/node/sha256.js'
 import { wholeOf } from '../../../base/vectors.js'
 import type { Tokenizer } from '../../../data/tokenizer.js'
-import type { EffectOf } from '../../../protocol/core/events.js'
 import type { PeerStatus } from '../../../protocol/ports/status.js'
 import type { Trainer, TrainerSetup } from '../../../protocol/ports/trainer.js'
 import { originsOf, runIdOf } from '../../../protocol/swarmfile/genesis.js'
 import { openTrainer } from '../../../training/engine/threads/thread-trainer.js'
-import { routingHandlers } from '../../message-router.js'
 import type { PeerOptions } from '../../options/peer-options.js'
 import { realWorld } from '../../real-world.js'
 import { prepareReplay } from '../../replay.js'
@@ -18,11 +16,10 @@ import type { Reporter } from '../../reporter.js'
 import { encodeGradient } from '../../runtime/coding.js'
 import { reasonOf } from '../../runtime/reason.js'
 import { Rounds } from '../../runtime/rounds.js'
-import { clusterMesh } from '../../runtime/swarm-mesh.js'
 import { SwarmPeer } from '../../runtime/swarm-peer.js'
 import { UsageMeter } from '../../runtime/usage.js'
 import {
-  clusterSetup,
+  defaultCluster,
   ownAddresses,
   peerSetup,
   type RunFigures,
@@ -39,7 +36,7 @@ import { LatestModel, tokenizerOf } from './latest-model.js'
 import { StoredInnerState } from './stored-inner-state.js'
 import { fetchedBase, keptBase } from './tab-base.js'
 import { type TabText, textFor } from './tab-text.js'
-import { type HeldTheta, Thetas } from './thetas.js'
+import { Thetas } from './thetas.js'
 
 const pulseMs = 1_000
 /** The leader is asked for its status after this many pulses. */
@@ -54,8 +51,6 @@ export class TabPeer {
   readonly #account = new UsageMeter(realWorld.now)
   readonly #thetas = new Thetas()
   readonly #peer: SwarmPeer<StorableSnapshot>
-  /** The run's model, in hierarchical runs, where each cluster also has its own. */
-  #upper: HeldTheta | null = null
   #isOver = false
 
   private constructor(
@@ -78,7 +73,7 @@ export class TabPeer {
       // Choosing the engine again would take trial steps of training, and their memory.
       { ...setup, engine: trainer.info.name },
       tokenizer,
-      () => (this.#isFlat ? this.#thetas.newest : this.#upper),
+      () => this.#thetas.newest,
       () => this.#hasRoomToWrite,
     )
   }
@@ -89,7 +84,7 @@ export class TabPeer {
     // What a tab trained without a leader would be lost with the tab.
     const genesis = withoutTrainingApart(found.genesis)
     membership?.enter(found.genesis, () => ({ leader: null, leaderAddresses: [] }))
-    mesh.enter(runIdOf(found.genesis, sha256), found.cluster)
+    mesh.enter(runIdOf(found.genesis, sha256), defaultCluster(genesis))
     const [text, tokenizer] = await Promise.all([textFor(found, crossOriginIsolated), tokenizerOf(found)])
     const { tokens } = text
     const figures = runFigures(genesis, { tokens })
@@ -134,18 +129,13 @@ export class TabPeer {
   async train(tell: (status: PeerStatus) => void): Promise<boolean> {
     const { mesh, inbox, membership } = this.found
     const { driver } = this.#peer
-    if (membership !== null) membership.checks.cores = () => [driver]
+    if (membership !== null) membership.checks.core = driver
     mesh.serve(this.#peer.serve)
-    inbox.open(
-      routingHandlers({ peer: this.#peer, upper: null, swarm: this.#isFlat ? null : this.found.cluster }),
-    )
+    inbox.open(this.#peer.handlers)
     driver.dispatch({ type: 'started', speed: this.speed, holding: [] })
     // Reconnects to known peers when the network or the machine comes back.
-    const peerRefresh = new PeerRefresh(mesh, () => [driver.state])
-    const say = () => {
-      const pulse = pulseReport(driver.state, mesh.traffic())
-      this.reporter.report(this.#isFlat ? pulse : { ...pulse, version: this.#upper?.version ?? 0 })
-    }
+    const peerRefresh = new PeerRefresh(mesh, () => driver.state)
+    const say = () => this.reporter.report(pulseReport(driver.state, mesh.traffic()))
     let pulses = 0
     const pulse = setInterval(() => {
       const { leader } = driver.state
@@ -176,10 +166,6 @@ export class TabPeer {
     return this.#isOver || available === null || total <= available
   }
 
-  get #isFlat(): boolean {
-    return this.found.genesis.run.hierarchy === undefined
-  }
-
   /** Replicas that the tab is connected to. */
   #replicas(): readonly PeerId[] {
     const here = new Set(this.found.mesh.peers())
@@ -190,25 +176,17 @@ export class TabPeer {
     this.#peer.driver.dispatch({ type: 'stop-requested', together: false })
   }
 
-  /** Downloads a version of the upper model that this cluster has merged. */
-  async #takeModel({ version, digest, donors }: EffectOf<'fetch-model'>): Promise<void> {
-    const { size } = this.figures.model.layout
-    const atMost = size * Float32Array.BYTES_PER_ELEMENT
-    const bytes = await this.found.mesh.fetch({ kind: 'payload', hash: digest }, donors, digest, { atMost })
-    this.#upper = { version, theta: new Float32Array(bytes.slice().buffer) }
-  }
-
   #made(): SwarmPeer<StorableSnapshot> {
     const { found, figures, trainer, reporter } = this
-    const { mesh, genesis, cluster } = found
-    const self = { id: mesh.self, cluster, addresses: ownAddresses(mesh) }
+    const { mesh, genesis } = found
+    const self = { id: mesh.self, cluster: defaultCluster(genesis), addresses: ownAddresses(mesh) }
     const options = { ...usual, name: this.name } as PeerOptions
     const fail = (error: unknown) => reporter.warn(reasonOf(error))
     const setup = peerSetup(genesis, { stop: genesis.run.stop }, figures, options, self, null)
     return new SwarmPeer<StorableSnapshot>({
-      setup: this.#isFlat ? setup : clusterSetup(setup),
+      setup,
       world: realWorld,
-      mesh: this.#isFlat ? mesh : clusterMesh(mesh, cluster),
+      mesh,
       // Nothing is stored: a worker holds no state of the run, and a tab has no disk.
       log: { persist: done, compact: done, reset: done },
       payloads: { put: done, get: nothing, delete: done },
@@ -235,7 +213,6 @@ export class TabPeer {
           ensureShard: (shard) => this.text.ensureShard(shard, this.#replicas()),
         }),
       }),
-      upperModel: this.#isFlat ? null : (effect) => this.#takeModel(effect),
       evaluate: (theta) => trainer.evaluate(theta, genesis.run.validation.batches),
       checkpoint: done,
       conclude: (say) => {

@@ -23,8 +23,7 @@ export interface HeldTheta {
 export class Thetas implements States {
   readonly isOnDisk = false
   readonly #all = new Map<Version, Float32Array>()
-  readonly next = notHere
-  readonly report = notHere
+  readonly apply = notHere
   readonly ledgerIn = holdsNoState
   readonly receive = notHere
 

@@ -7,7 +7,7 @@ import { configureIfDue } from '../leading/raft/configuring.js'
 import { successorOf, transferLeadership } from '../leading/raft/leadership-transfer.js'
 import { isIndispensable, isMajority, isVoter } from '../ledger/configuration.js'
 import { presentReplicas } from '../ledger/ledger.js'
-import type { ModelReady, VersionReady } from '../messages.js'
+import type { VersionReady } from '../messages.js'
 import { change, emit, type StepContext, sendToLeader } from '../step-context.js'
 import { isElectable } from '../terms.js'
 import { fetchNewestModel, hasNewestModel } from './newest.js'
@@ -59,7 +59,7 @@ const hasLeader = ({ state: { leader, connected } }: StepContext): boolean =>
   leader !== null && connected.includes(leader)
 
 /** Fetches an announced version if this peer needs it. A leaving peer waits up to `leavingMs` for the download. */
-export function fetchModelBeforeLeaving(ctx: StepContext, message: VersionReady | ModelReady): void {
+export function fetchModelBeforeLeaving(ctx: StepContext, message: VersionReady): void {
   if (!fetchNewestModel(ctx, message) || !ctx.state.leaving) return
   emit(ctx, { type: 'set-timer', name: 'leaving', afterMs: leavingMs })
 }

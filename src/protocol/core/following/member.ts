@@ -29,7 +29,6 @@ import { change, emit, refuse, type StepContext, send, sendToLeader, warn } from
 import { forgetTerm, mayLead, persistTerm, restartElectionTimer } from '../terms.js'
 import { validateIfDue } from '../validation/measuring.js'
 import { dialReplicas } from './dialing.js'
-import { donorsOf } from './donors.js'
 import { commitUpTo, onAppend } from './following.js'
 import { assignmentsOf, pulse } from './pulse.js'
 import { fetchSnapshot, installSnapshot, logEnd, startNextOuterStep } from './replica.js'
@@ -335,20 +334,9 @@ export function onSnapshotInstalled(
   persistTerm(ctx)
   restartElectionTimer(ctx)
   rejoinIfEvicted(ctx, ledger)
-  fetchPendingReport(ctx, ledger)
   getBaseVersion(ctx)
   validateIfDue(ctx)
   concludeIfReady(ctx)
-}
-
-/**
- * Fetches the payload of the cluster's pending report, which a snapshot does not include. Without it, this replica
- * could not tell how much of the cluster's progress has been reported.
- */
-function fetchPendingReport(ctx: StepContext, { parent }: LedgerState): void {
-  const payload = parent?.report?.payload
-  if (payload === undefined || ctx.state.replica?.payloads.includes(payload)) return
-  emit(ctx, { type: 'hold-payload', payload, donors: donorsOf(ctx, null) })
 }
 
 export function onSnapshotFailed(ctx: StepContext, reason: string): void {

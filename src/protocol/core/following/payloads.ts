@@ -20,14 +20,12 @@ export function dropPayloads(ctx: StepContext, payloads: readonly Hash[]): void 
 /** The number of payloads kept for entries that are held back. A replica that lags further fetches the rest again. */
 const maxPayloadsAhead = 8
 
-function referencedPayloads({ log, queue, waiting, arrived, ledger }: Replica): ReadonlySet<Hash> {
+function referencedPayloads({ log, queue, waiting, arrived }: Replica): ReadonlySet<Hash> {
   const entries = [...log, ...queue.map(({ entry }) => entry)]
-  const report = ledger.parent?.report ?? null
   return new Set([
     ...entries.flatMap(payloadsOf),
     ...(waiting?.entries.flatMap(payloadsOf).slice(0, maxPayloadsAhead) ?? []),
     ...[...arrived.values()].map(({ manifest }) => manifest.payload),
-    ...(report === null ? [] : [report.payload]),
   ])
 }
 
@@ -37,11 +35,6 @@ export function dropAbandonedPayloads(ctx: StepContext, waited: Replica['waiting
   if (waited === null || replica === null || replica.waiting === waited) return
   const held = waited.entries.flatMap(payloadsOf).filter((payload) => replica.payloads.includes(payload))
   dropPayloads(ctx, held)
-}
-
-/** Deletes unreferenced payloads, except on a cluster's leader, which stores payloads before an entry names them. */
-export function dropStrayPayloads(ctx: StepContext, payloads: readonly Hash[]): void {
-  if (ctx.state.lead === null || ctx.state.setup.run.hierarchy === undefined) dropPayloads(ctx, payloads)
 }
 
 /**
@@ -55,5 +48,5 @@ export function dropReplacedPayloads(ctx: StepContext, durable: LogPoint): void 
   if (durable.index !== index || durable.term !== term) return
   // This runs after every write, and counting is cheaper than comparing.
   const named = replica.log.reduce((count, entry) => count + payloadsOf(entry).length, replica.arrived.size)
-  if (replica.payloads.length > named) dropStrayPayloads(ctx, replica.payloads)
+  if (replica.payloads.length > named) dropPayloads(ctx, replica.payloads)
 }

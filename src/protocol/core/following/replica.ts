@@ -10,7 +10,7 @@
 import { type AssignmentId, type Hash, indexOf, type Version } from '../../../base/ids.js'
 import { tableOf } from '../../../base/table.js'
 import { applyEntry } from '../ledger/apply-entry.js'
-import { changesTheta, type Entry, payloadsOf, type Verdict, verdictsOf } from '../ledger/entries.js'
+import { type Entry, payloadsOf, type Verdict, verdictsOf } from '../ledger/entries.js'
 import { type LedgerState, presentMembers } from '../ledger/ledger.js'
 import { compacted, configurationOf, entriesFrom, lastPoint, termAt } from '../ledger/log.js'
 import type { LogPoint } from '../messages.js'
@@ -100,7 +100,7 @@ export function commitToReplica(ctx: StepContext, entry: Entry): void {
   if (entry.kind === 'tune') reportTuned(ctx)
   if (entry.kind === 'apply' && entry.apart !== undefined)
     changeReplica(ctx, { lastMergeVersion: entry.version })
-  if (changesTheta(entry)) {
+  if (entry.kind === 'apply') {
     changeReplica(ctx, { queue: [...replica.queue, { entry, ledger }] })
     // A crowd's contributions to one round are committed together, so one queued step per member is normal.
     if (ctx.state.lead === null && replica.queue.length >= Math.max(maxQueued, presentMembers(ledger).length))

@@ -9,7 +9,6 @@ import type { PeerState } from '../state.js'
 import { refuse, report, type StepContext, send } from '../step-context.js'
 import { mayLead } from '../terms.js'
 import { onStopRequested } from './leaving.js'
-import { isClusterSpeaker } from './newest.js'
 
 /** Whether this peer may stop the whole run. Plain workers other than the founder can stop only themselves. */
 export const mayStopRun = ({ replica, setup }: PeerState): boolean =>
@@ -17,8 +16,6 @@ export const mayStopRun = ({ replica, setup }: PeerState): boolean =>
 
 export function onStopRun(ctx: StepContext, from: PeerId, { by }: StopRun): void {
   const { setup, joined, lead, heardLeaderAt } = ctx.state
-  // A cluster's speaker stops with the peer that runs it.
-  if (isClusterSpeaker(setup)) return
   if (from !== setup.founder && !mayLead(ctx, from))
     return refuse(ctx, 'stop', nameOf(ctx, from), 'it is neither the founder nor a replica')
   // A peer that was still starting may read the order minutes late. It does not forward the order then, because the

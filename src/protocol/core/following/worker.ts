@@ -85,12 +85,9 @@ export function workerOnEntry(ctx: StepContext, entry: Entry): void {
     case 'no-op':
     case 'configure':
     case 'redeem':
-    case 'close':
     case 'admit':
     case 'forget':
     case 'validate':
-    case 'report':
-    case 'merge':
     case 'limit':
     case 'pause':
     case 'speed':

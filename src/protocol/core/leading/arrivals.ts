@@ -297,9 +297,7 @@ function measureRound(
   if (startedAt === undefined || steps === 0) return { speed: reported, overheadMs: null }
   const openMs = Math.max(0, ctx.at - startedAt - waitedMs - (shared?.ms ?? 0))
   const elapsedMs = openMs + aheadMs
-  // A cluster's report includes contributions collected while the previous report was in transit, so it may
-  // well arrive at once.
-  const speed = ctx.state.setup.isUpper ? reported : clampSpeed(reported, steps, elapsedMs)
+  const speed = clampSpeed(reported, steps, elapsedMs)
   return { speed, overheadMs: Math.min(openMs, Math.max(0, elapsedMs - (steps / speed) * 1000)) }
 }
 

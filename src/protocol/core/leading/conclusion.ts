@@ -7,14 +7,9 @@
 // disappeared.
 
 import type { PeerId, Version } from '../../../base/ids.js'
-import { mean, sum } from '../../../base/statistics.js'
+import { sum } from '../../../base/statistics.js'
 import { finalStatsMs, heartbeatMs, leaseMs, slowestTransferMs } from '../deadlines.js'
-import {
-  announceFinalModel,
-  awaitsFinalModel,
-  hasNewestModel,
-  isClusterSpeaker,
-} from '../following/newest.js'
+import { announceFinalModel, hasNewestModel } from '../following/newest.js'
 import { hasDecisiveValidation } from '../following/pulse.js'
 import { isSavingResult, saveResult } from '../following/saving-best.js'
 import { stopWork } from '../following/worker.js'
@@ -67,8 +62,8 @@ export function concludeIfReady(ctx: StepContext): void {
   const { state } = ctx
   if (state.finishing === null || state.ended || !hasFinishedWork(ctx)) return
   sendFinalStats(ctx)
-  // Peers stay until they are dismissed, as a new leader may be needed. A speaker leaves the upper swarm at once.
-  if (state.lead === null) return isClusterSpeaker(state.setup) || state.dismissed ? end(ctx) : undefined
+  // Peers stay until they are dismissed, as a new leader may be needed.
+  if (state.lead === null) return state.dismissed ? end(ctx) : undefined
   const { finalStats, acknowledgedResults } = state.lead.ending
   const delegate = delegateOf(state)
   if (delegate !== null && finalStats.has(delegate) && standInForDelegate(ctx)) return
@@ -234,7 +229,7 @@ const remainingPeers = ({ proposed, ending: { guests } }: LeaderState): readonly
 /** Whether this peer has no outer step, download, validation or saving left to do. */
 function hasFinishedWork({ state }: StepContext): boolean {
   const { replica, validation, installing } = state
-  if (awaitsValidation(state) || installing || !hasNewestModel(state) || awaitsFinalModel(state)) return false
+  if (awaitsValidation(state) || installing || !hasNewestModel(state)) return false
   if (isSavingResult(state)) return false
   if (replica?.broken != null) return true
   if (versionToValidate(state) !== null) return false
@@ -290,17 +285,13 @@ function reportSummary(
   { ledger, applied }: Replica,
   { reason, ok }: Ending,
 ): void {
-  const { setup, beganAt } = ctx.state
+  const { beganAt } = ctx.state
   const loss = latestLoss(ctx.state)?.loss ?? null
-  const { isUpper = false } = setup
-  // Peers that hold the upper swarm's outer state are already counted in the totals of their cluster.
-  const finalStats = [...lead.ending.finalStats.entries()].filter(
-    ([id]) => !lead.ending.guests.includes(id) && (!isUpper || ledger.members.get(id)?.role !== 'holder'),
-  )
+  const finalStats = [...lead.ending.finalStats.entries()].filter(([id]) => !lead.ending.guests.includes(id))
   const totals = finalStats.map(([, stats]) => stats)
   const byPeer = (of: (stats: FinalStats) => number) =>
     Object.fromEntries(finalStats.map(([id, stats]) => [ledger.members.get(id)?.name ?? id, of(stats)]))
-  const steps = isUpper ? sum(totals.map((total) => total.steps ?? 0)) : ledger.steps
+  const { steps } = ledger
   report(ctx, {
     type: 'run-finished',
     reason,
@@ -319,19 +310,6 @@ function reportSummary(
     sentBy: byPeer(({ bytesSent }) => sum(Object.values(bytesSent))),
     interClusterBytes: sum(totals.map(({ interClusterBytes }) => interClusterBytes)),
   })
-}
-
-/** The totals of a whole cluster for the upper swarm, once the cluster's own peers have reported theirs. */
-export function clusterFinalStats({ lead, replica }: PeerState): FinalStats {
-  const totals = [...(lead?.ending.finalStats?.values() ?? [])]
-  return {
-    type: 'farewell',
-    utilisation: mean(totals.map(({ utilisation }) => utilisation)),
-    emulated: mean(totals.map(({ emulated }) => emulated)),
-    bytesSent: bytesOf(totals),
-    interClusterBytes: sum(totals.map(({ interClusterBytes }) => interClusterBytes)),
-    steps: replica?.ledger.steps ?? 0,
-  }
 }
 
 function bytesOf(totals: readonly FinalStats[]): Record<string, number> {

@@ -13,7 +13,7 @@ import { tableOf } from '../../../base/table.js'
 import { queueMergeTurn } from '../apart/merge-turns.js'
 import { gatherMs, heartbeatMs } from '../deadlines.js'
 import { compareWithMember } from '../following/agreement.js'
-import { announceCurrentModel, announceMergedModel } from '../following/newest.js'
+import { announceCurrentModel } from '../following/newest.js'
 import { offerSoon } from '../following/offering.js'
 import { commitToReplica, rememberAnnounced } from '../following/replica.js'
 import { workerOnEntry } from '../following/worker.js'
@@ -26,7 +26,6 @@ import { entriesFrom } from '../ledger/log.js'
 import type { Pulse } from '../messages.js'
 import type { Campaign, Replica } from '../state.js'
 import { change, changeLead, changeReplica, emit, type StepContext } from '../step-context.js'
-import { advanceUpperRound } from '../upper/rounds.js'
 import { onRemoteValidation } from '../validation/collecting.js'
 import { reportLatestLoss } from '../validation/measuring.js'
 import { orderArrived } from './arrivals.js'
@@ -104,7 +103,6 @@ export function becomeLeader(ctx: StepContext, { askedAt, granted }: Campaign, r
       timings: [],
     },
     sites: { requestedVersions: {}, losses: {}, lastSentTable: '' },
-    upper: { offer: null, reporting: null, reported: [], over: null },
     ending: { finalStats: tableOf(), result: null, acknowledgedResults: tableOf(), guests: [] },
     broadcast: noBroadcast,
     watch: noWatch,
@@ -149,7 +147,6 @@ export function advanceCommit(ctx: StepContext): void {
   applyRequestedStopRule(ctx)
   stopIfDue(ctx)
   assignIfDue(ctx)
-  advanceUpperRound(ctx)
 }
 
 /** Applies a committed entry to this peer's replica and worker, and does what the entry requires of the leader. */
@@ -170,7 +167,6 @@ function commit(ctx: StepContext, entry: Entry): void {
   // Peers admitted in an earlier term were welcomed then, or will ask again.
   if (entry.kind === 'admit' && entry.term === ctx.state.term) welcome(ctx, entry.peer)
   if (entry.kind === 'configure') configureIfDue(ctx)
-  if (entry.kind === 'merge') announceMergedModel(ctx, entry)
   if (entry.kind === 'finish' && entry.term === ctx.state.term) beginFinish(ctx, entry)
 }
 
@@ -258,7 +254,6 @@ export function announceVersion(ctx: StepContext, version: Version): void {
   checkpointIfDue(ctx, version)
   assignIfDue(ctx)
   assignAhead(ctx)
-  advanceUpperRound(ctx)
 }
 
 /** Writes the periodic checkpoints. The initial version needs none, and the final one is written with the summary. */

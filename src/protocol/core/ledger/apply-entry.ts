@@ -19,15 +19,7 @@ import type { SiteDataset } from '../../outer/site-shares.js'
 import { hasSameWorkers } from '../leading/scheduling/tuning-changes.js'
 import { bestAfter } from './best.js'
 import { withCluster } from './crowd.js'
-import {
-  type ApplyEntry,
-  type Assignment,
-  changesTheta,
-  type Entry,
-  type EntryOf,
-  type SiteLoss,
-  type ValidateEntry,
-} from './entries.js'
+import type { ApplyEntry, Assignment, Entry, EntryOf, SiteLoss, ValidateEntry } from './entries.js'
 import {
   freeIntervals,
   type LedgerSite,
@@ -41,7 +33,6 @@ import {
   sequentialSteps,
   shardsFor,
   siteOf,
-  type UpperPosition,
   withMember,
   withOpen,
 } from './ledger.js'
@@ -88,8 +79,6 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
     }
     case 'redeem':
       return withUse(state, entry.invitation, entry.peer)
-    case 'close':
-      return { ...state, closed: [...(state.closed ?? []), ...entry.tickets] }
     case 'admit':
       return admit(state, entry)
     case 'evict': {
@@ -120,14 +109,6 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
       return settleFailedRound(state, entry)
     case 'validate':
       return { ...withSiteLosses(state, entry.homes), validation: withValidation(state.validation, entry) }
-    case 'report':
-      if (state.parent === null)
-        throw new Error(
-          `Ledger entry ${entry.index} is a report, but the cluster has no round to report for.`,
-        )
-      return { ...state, parent: { ...state.parent, report: entry.manifest, contributions: 0, losses: 0 } }
-    case 'merge':
-      return applyUpperMerge(state, entry)
     case 'limit':
       return {
         ...state,
@@ -286,7 +267,6 @@ function applyContribution(before: LedgerState, entry: EntryOf<'apply'>): Ledger
       sum: state.staleness.sum + entry.staleness,
       max: Math.max(state.staleness.max, entry.staleness),
     },
-    parent: state.parent === null ? null : withCollectedLoss(state.parent, entry.loss),
   }
 }
 
@@ -328,12 +308,6 @@ function creditRound(state: LedgerState, entry: EntryOf<'apply'>): LedgerState {
     ...(round.plan && { rate: round.plan.rates.to }),
   }
 }
-
-const withCollectedLoss = (parent: UpperPosition, loss: number): UpperPosition => ({
-  ...parent,
-  contributions: parent.contributions + 1,
-  losses: parent.losses + loss,
-})
 
 /** Settles a round that was refused or has expired, and returns all its data to the shard. */
 function settleFailedRound(state: LedgerState, entry: EntryOf<'refuse' | 'expire'>): LedgerState {
@@ -384,28 +358,8 @@ function withStreamedStint(state: LedgerState, stint: Stint): LedgerState {
   return withShard(state, shard, withoutData(shard, truncateIntervals(freeIntervals(shard), steps)))
 }
 
-/** Records that a cluster has started a round of the upper swarm. */
-function applyUpperMerge(state: LedgerState, entry: EntryOf<'merge'>): LedgerState {
-  checkVersion(state, entry)
-  const { round, version } = entry
-  // Contributions collected while the report was in transit count towards the next one.
-  const { contributions = 0, losses = 0 } = state.parent ?? {}
-  return {
-    ...state,
-    version,
-    parent: {
-      version: round.base,
-      epoch: state.configuration.epoch,
-      round,
-      contributions,
-      losses,
-      report: null,
-    },
-  }
-}
-
-function checkVersion(state: LedgerState, entry: EntryOf<'apply' | 'merge'>): void {
-  const expected = state.version + (changesTheta(entry) ? 1 : 0)
+function checkVersion(state: LedgerState, entry: EntryOf<'apply'>): void {
+  const expected = state.version + 1
   if (entry.version === expected) return
   throw new Error(
     `Ledger entry ${entry.index} produces version ${entry.version}, but the current version is ${state.version}.`,

@@ -8,9 +8,7 @@ export { maxMembers, maxTeam } from './limits.js'
 /** The largest swarm that is not a crowd. Its peers all connect to each other and hear each other's assignments. */
 export const maxFullMesh = 16
 
-/** Whether a swarm is a crowd. An upper swarm never is, as each of its workers is a cluster with its own topic. */
-export const isCrowd = (ledger: LedgerState, { isUpper }: { readonly isUpper?: boolean }): boolean =>
-  !isUpper && presentMembers(ledger).length > maxFullMesh
+export const isCrowd = (ledger: LedgerState): boolean => presentMembers(ledger).length > maxFullMesh
 
 /** Hashes a peer's id to a number below `turns`, to spread the load of a crowd. */
 export const bucketOf = (id: PeerId, turns: number): number => id.charCodeAt(id.length - 1) % turns

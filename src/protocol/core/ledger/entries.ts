@@ -17,16 +17,11 @@ export type ConfigureEntry = EntryBody<'configure'>
 export type AdmitEntry = EntryBody<'admit'>
 export type ApplyEntry = EntryBody<'apply'>
 export type ValidateEntry = EntryBody<'validate'>
-export type MergeEntry = EntryBody<'merge'>
 export type TuneEntry = EntryBody<'tune'>
 
 export type TeamRound = Team['rounds'][number]
 export type MergeTurn = NonNullable<Assignment['merge']>
-export type UpperRound = MergeEntry['round']
 
-/** An entry that changes theta, and therefore requires an outer step. */
-export type OuterBody = ApplyEntry | (MergeEntry & { readonly payload: Hash })
-export type OuterEntry = OuterBody & Pick<Entry, 'index' | 'term'>
 /** An entry that settles an assignment. Only the first committed verdict on an assignment counts. */
 export type Verdict = EntryOf<'apply' | 'refuse' | 'expire'>
 
@@ -44,21 +39,8 @@ const verdictsOfTeam = memoized(({ parts = [], ...own }: EntryOf<'apply'>): read
   ...parts.map((part) => ({ ...own, ...part })),
 ])
 
-export const changesTheta = (entry: Entry): entry is OuterEntry =>
-  entry.kind === 'apply' || (entry.kind === 'merge' && entry.payload !== null)
-
 /** Returns the payloads that an entry names. A replica must store them durably before it acknowledges the entry. */
-export function payloadsOf(entry: EntryBody): readonly Hash[] {
-  switch (entry.kind) {
-    case 'apply':
-      return [entry.payload]
-    case 'report':
-      return [entry.manifest.payload]
-    case 'merge':
-      return [entry.payload, entry.sent?.payload ?? null].filter((payload) => payload !== null)
-    default:
-      return noPayloads
-  }
-}
+export const payloadsOf = (entry: EntryBody): readonly Hash[] =>
+  entry.kind === 'apply' ? [entry.payload] : noPayloads
 
 const noPayloads: readonly Hash[] = []

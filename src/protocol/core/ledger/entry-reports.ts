@@ -123,20 +123,9 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
         reason: entry.reason,
       })
       break
-    case 'report': {
-      const { assignment: round, steps: contributions, bytes, norm } = entry.manifest
-      report(ctx, { type: 'reported', round, contributions, bytes, norm })
-      break
-    }
-    case 'merge': {
-      const { version, round, payload } = entry
-      report(ctx, { type: 'merged', version, round: round.id, above: payload === null ? null : round.base })
-      break
-    }
     case 'limit':
     case 'tune':
     case 'redeem':
-    case 'close':
     case 'forget':
     case 'speed':
     case 'split':

@@ -24,9 +24,9 @@ import type { Cursor } from '../../inner/token-stream.js'
 import type { SiteWork } from '../../outer/site-shares.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import type { Best } from './best.js'
-import type { Assignment, InvitationUsed, Role, SiteLoss, TuneEntry, UpperRound, Verdict } from './entries.js'
+import type { Assignment, InvitationUsed, Role, SiteLoss, TuneEntry, Verdict } from './entries.js'
 import { maxReturnedIntervals } from './limits.js'
-import type { Manifest, UpdateSize } from './manifest.js'
+import type { UpdateSize } from './manifest.js'
 import type { Stint } from './stints.js'
 
 /** A peer that has been admitted to the run. Its record stays after it has left, until a `forget` entry. */
@@ -118,21 +118,6 @@ export interface Configuration {
   readonly epoch: Generation
 }
 
-/** A cluster's position in the upper swarm. */
-export interface UpperPosition {
-  /** The newest version of the upper swarm whose theta was merged. */
-  readonly version: Version
-  /** The cluster's own recovery generation at the time of that merge. */
-  readonly epoch: Generation
-  /** The cluster's current round in the upper swarm. */
-  readonly round: UpperRound | null
-  /** Contributions applied since the round started or was last reported, and the sum of their losses. */
-  readonly contributions: number
-  readonly losses: number
-  /** A report that is still without a verdict. */
-  readonly report: Manifest | null
-}
-
 /** The state after all entries up to `index`. `term` is the term of the last of them. */
 export interface LedgerState {
   readonly index: Index
@@ -151,8 +136,6 @@ export interface LedgerState {
   readonly revoked: Readonly<Record<PeerId, string>>
   /** For each invitation with a limited number of uses, the machines that were given one; also all of earlier stages. */
   readonly redeemed?: Readonly<Record<PeerId, readonly PeerId[]>>
-  /** In an upper swarm: the tickets that its clusters have closed to newcomers. */
-  readonly closed?: readonly PeerId[]
   readonly shards: readonly Shard[]
   /** The assignments without a verdict. If a worker has several, each continues the one before it. */
   readonly open: Table<AssignmentId, Assignment>
@@ -175,8 +158,6 @@ export interface LedgerState {
     /** In a federated run, the losses of the sites, of which `last` is the mean. */
     readonly homes?: readonly SiteLoss[]
   }
-  /** This cluster's position in the upper swarm; null before its first round there, and in a flat run. */
-  readonly parent: UpperPosition | null
   readonly finished: { readonly reason: string; readonly ok: boolean } | null
   /** The current stop rule, if it was changed since the run was founded. */
   readonly stop?: StopConfig
@@ -221,7 +202,6 @@ export function emptyLedger(shardSizes: readonly number[], founder: PeerId): Led
     steps: 0,
     staleness: { sum: 0, max: 0 },
     validation: { first: null, last: null },
-    parent: null,
     finished: null,
   }
 }

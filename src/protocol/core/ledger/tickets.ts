@@ -6,7 +6,7 @@ import type { Revocation } from '../../wire/fields.js'
 import { certificateRevocationOf, type LedgerState, type Member, memberList, revocationOf } from './ledger.js'
 
 /** The part of the ledger that decides who may join. A later stage of the run inherits it. */
-export type Roster = Pick<LedgerState, 'members' | 'revoked' | 'redeemed' | 'closed'>
+export type Roster = Pick<LedgerState, 'members' | 'revoked' | 'redeemed'>
 
 /** A machine, and the invitation that it came with. */
 export type Entrant = Pick<Member, 'id' | 'through'>
@@ -47,12 +47,11 @@ const isNew = (roster: Roster, { id, through }: Entrant): boolean =>
   !roster.members.has(id) && (through === null || !roster.redeemed?.[through.invitation]?.includes(id))
 
 /** The tickets that revoked machines still hold: the invitations that they came with, and any under their own ids. */
-export function closedIn(roster: Roster): readonly PeerId[] {
-  const ofRevoked = entriesOf(usesIn(roster)).flatMap(([invitation, users]) => {
+function closedIn(roster: Roster): readonly PeerId[] {
+  return entriesOf(usesIn(roster)).flatMap(([invitation, users]) => {
     const revoked = users.filter((peer) => isRevoked(roster, peer))
     return revoked.length === 0 ? [] : [invitation, ...revoked]
   })
-  return [...(roster.closed ?? []), ...ofRevoked]
 }
 
 /** For each invitation, the machines that are known to have come with it. */

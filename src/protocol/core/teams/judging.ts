@@ -20,8 +20,7 @@ export interface JudgedPart {
 /** Checks the number of steps and the norm of one round's contribution. */
 export function judgePart(part: Part, round: Assignment, ledger: LedgerState, setup: PeerSetup): JudgedPart {
   const problem = stepsProblem(part.steps, round, setup.run)
-  // A cluster's report is the sum of many outer steps, whose contributions the cluster's leader has already checked.
-  if (problem !== null || setup.isUpper) return { part, round, problem }
+  if (problem !== null) return { part, round, problem }
   const moved = movedBy(part.norm, round, setup, part.steps)
   return { part, round, moved, problem: normProblem(moved, round, ledger, setup) }
 }

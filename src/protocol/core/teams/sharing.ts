@@ -223,7 +223,7 @@ export function planSharedRound(
     team: assignmentId(proposed.index + 1),
     members: members.map(({ id, addresses }) => ({
       id,
-      ...(isCrowd(proposed, setup) && id < worker && { addresses }),
+      ...(isCrowd(proposed) && id < worker && { addresses }),
     })),
     startMs,
     waitMs,

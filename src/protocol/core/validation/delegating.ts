@@ -15,12 +15,11 @@ const minSpeedup = 4
 /** A validation is delegated only if it takes this long. A shorter one is not worth opening another engine. */
 const longValidationSeconds = 5
 
-const mayDelegate = ({ run, isUpper }: PeerSetup): boolean =>
+const mayDelegate = ({ run }: PeerSetup): boolean =>
   run.recipe !== undefined &&
   run.validation.by === undefined &&
-  run.hierarchy === undefined &&
   hasHeldOut(run) &&
-  !(isUpper || isLoop(run) || isPrivate(run))
+  !(isLoop(run) || isPrivate(run))
 
 /** Full batches per second; 0 if unknown. */
 const speedOf = (member: Member | undefined): number => (member && fullBatchSpeed(member)) ?? 0

@@ -34,10 +34,10 @@ export function validationSetOf(
  */
 export function isValidator(state: PeerState): boolean {
   const { setup, lead, leader, replica } = state
-  const { self, run, isUpper } = setup
+  const { self, run } = setup
   if (validationSetOf(self.siteDataset, run) !== 'common') return false
   if (run.validation.by !== undefined) return run.validation.by === self.name
-  if (isUpper || replica === null) return lead !== null
+  if (replica === null) return lead !== null
   const delegate = delegateOf(state)
   if (delegate !== null) return delegate === self.id
   const { members } = replica.ledger
@@ -93,7 +93,7 @@ export function awaitsValidation(state: PeerState): boolean {
 
 /** The run's last version, once this peer holds it. */
 function finalVersion({ replica, newest }: PeerState): Version | null {
-  if (replica === null) return newest?.isLast && newest.phase === 'held' ? newest.version : null
+  if (replica === null) return newest?.phase === 'held' ? newest.version : null
   return replica.ledger.finished !== null && replica.queue.length === 0 ? replica.applied : null
 }
 
@@ -164,11 +164,8 @@ export function onValidated(ctx: StepContext, event: Extract<NewEvent, { type: '
   reportLatestLoss(ctx)
 }
 
-/**
- * The run's local steps up to a version, if this peer knows them. An upper swarm counts contributions instead of steps.
- */
-function stepsUntil({ setup, replica, validation }: PeerState, version: Version): number | undefined {
-  if (setup.isUpper) return undefined
+/** The run's local steps up to a version, if this peer knows them. */
+function stepsUntil({ replica, validation }: PeerState, version: Version): number | undefined {
   if (validation.running === version) return validation.steps
   return (
     replica?.computedVersions.find((one) => one.version === version)?.steps ?? (version === 0 ? 0 : undefined)

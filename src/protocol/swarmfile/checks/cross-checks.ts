@@ -7,7 +7,7 @@ import { defaults, runChecks } from './run-checks.js'
 
 /** All inconsistencies between keys of the file. */
 export const crossChecks = (raw: unknown): readonly Problem[] =>
-  [repeatedNames, unknownNames, links, counts, ...runChecks, hierarchy, faults].flatMap((check) => [
+  [repeatedNames, unknownNames, links, counts, ...runChecks, faults].flatMap((check) => [
     ...check(group(raw)),
   ])
 
@@ -76,27 +76,6 @@ function* counts(file: Unvalidated): Iterable<Problem> {
   const shards = group(data).shards ?? defaults.data.shards
   if (typeof shards === 'number' && shards < peers && recipe !== 'auto')
     yield about('run.data.shards', `is ${shards}, but ${listed}; each needs a shard of its own`)
-}
-
-/** `run.hierarchy`: each cluster is its own swarm. */
-function* hierarchy(file: Unvalidated): Iterable<Problem> {
-  const run = group(file.run)
-  if (run.hierarchy === undefined) return
-  const clusters = names(file.clusters).filter(isText)
-  if (clusters.length === 1)
-    yield about('run.hierarchy', 'needs at least two clusters; remove it to train as one swarm')
-  for (const cluster of clusters)
-    if (!list(file.peers).some((peer) => group(peer).cluster === cluster))
-      yield {
-        path: ['run', 'hierarchy'],
-        text: `run.hierarchy: cluster ${cluster} has no peers; it needs at least one to found its swarm`,
-      }
-  const shards = group(run.data).shards ?? defaults.data.shards
-  if (typeof shards === 'number' && shards < clusters.length)
-    yield about(
-      'run.data.shards',
-      `is ${shards}, but there are ${clusters.length} clusters; each needs a shard of its own`,
-    )
 }
 
 function* faults(file: Unvalidated): Iterable<Problem> {

@@ -9,7 +9,6 @@ import { unfittingHeads } from '../llama-presets.js'
 import { type ModelChoice, modelSchema, presetNames } from '../model-schema.js'
 import { nearest } from '../nearest.js'
 import { outerSchema, runSchema } from '../run-schema.js'
-import { dotted, type Path } from '../schema-keys.js'
 import { group, isText, list, type Unvalidated } from '../unvalidated.js'
 
 /** The settings of a run whose file sets none. */
@@ -81,53 +80,49 @@ function headsProblem(choice: ModelChoice): string | null {
 
 const isPreset = (preset: string): preset is keyof typeof gptPresets => Object.hasOwn(gptPresets, preset)
 
-function outer(file: Unvalidated): readonly Problem[] {
-  const { inner, outer, hierarchy } = group(file.run)
-  const isScheduled = group(inner).method === 'gradient'
-  return [
-    ...outerOptions(['run', 'outer'], isScheduled ? { learningRate: 1, ...group(outer) } : outer),
-    ...outerOptions(['run', 'hierarchy', 'outer'], group(hierarchy).outer),
-  ]
-}
-
 /** Each outer optimizer checks its own options. */
-function outerOptions(path: Path, raw: unknown): readonly Problem[] {
+function outer(file: Unvalidated): readonly Problem[] {
+  const { inner, outer } = group(file.run)
+  const isScheduled = group(inner).method === 'gradient'
+  const raw = isScheduled ? { learningRate: 1, ...group(outer) } : outer
   const options = outerSchema.safeParse(raw ?? {}).data
   if (options === undefined) return []
   const { method, formulas } = options
-  const formulasKey = dotted([...path, 'formulas'])
   if (method === byFormulas && formulas === undefined)
     return [
       about(
-        dotted([...path, 'method']),
-        `is formulas, but there are none; set ${formulasKey}.step, as in "theta = theta - lr * g"`,
+        'run.outer.method',
+        'is formulas, but there are none; set run.outer.formulas.step, as in "theta = theta - lr * g"',
       ),
     ]
   if (method !== byFormulas && formulas !== undefined)
     return [
       about(
-        formulasKey,
-        `does not apply to the method ${method}; set ${dotted(path)}.method: formulas, or remove it`,
+        'run.outer.formulas',
+        `does not apply to the method ${method}; set run.outer.method: formulas, or remove it`,
       ),
     ]
   if (method !== byFormulas && !outerOptimizerNames.includes(method)) {
     const near = nearest(method, [...outerOptimizerNames, byFormulas])
     const hint =
       near === null
-        ? `; for your own, set it to formulas and write them in ${formulasKey}`
+        ? '; for your own, set it to formulas and write them in run.outer.formulas'
         : ` (did you mean ${near}?)`
-    const text = `${dotted(path)}.method must be one of ${outerOptimizerNames.join(', ')}, not "${method}"${hint}`
-    return [{ path: [...path, 'method'], text }]
+    return [
+      about('run.outer.method', `must be one of ${outerOptimizerNames.join(', ')}, not "${method}"${hint}`),
+    ]
   }
   const { check, needs } = optimizerIn(options)
   const missing = needs.filter((key) => group(raw)[key] === undefined)
   const problem = check(options)
   return [
-    ...missing.map((key) => ({
-      path: [...path, key],
-      text: `${dotted([...path, key])} is missing: the default of ${options[key]} does not suit ${method}; set a value`,
-    })),
-    ...(problem === null ? [] : [{ path, text: `${dotted(path)}: ${problem}` }]),
+    ...missing.map((key) =>
+      about(
+        `run.outer.${key}`,
+        `is missing: the default of ${options[key]} does not suit ${method}; set a value`,
+      ),
+    ),
+    ...(problem === null ? [] : [{ path: ['run', 'outer'], text: `run.outer: ${problem}` }]),
   ]
 }
 

@@ -8,7 +8,6 @@ export const virtualChecks = (file: SwarmFile): readonly Problem[] => [
   ...unattendedChecks(file),
   ...calendarTime(file),
   ...missingLinks(file),
-  ...cutOffClusters(file),
 ]
 
 function calendarTime({ run: { stop } }: SwarmFile): readonly Problem[] {
@@ -27,16 +26,4 @@ function missingLinks({ clusters, links }: SwarmFile): readonly Problem[] {
       path: ['links'],
       text: `links has no entry for ${one} and ${other}; add { between: [${one}, ${other}], bytesPerSecond: ... }`,
     }))
-}
-
-/** Each cluster is simulated as a swarm with its own network, which these faults do not affect. */
-function cutOffClusters({ run: { hierarchy }, faults }: SwarmFile): readonly Problem[] {
-  if (hierarchy === undefined || faults === undefined) return []
-  if (faults.partitions === 0 && faults.parting === undefined) return []
-  const [given, change] =
-    faults.parting === undefined
-      ? [`partitions is ${faults.partitions}`, 'set it to 0']
-      : ['parting is set', 'remove it']
-  const text = `faults.${given}, but in virtual time the clusters of run.hierarchy cannot be cut off; ${change}, or run real processes with skein up or skein lab --real`
-  return [{ path: ['faults', 'partitions'], text }]
 }

@@ -14,7 +14,7 @@ import { Digests, Lines } from './lines.js'
 import { Machines } from './machines.js'
 import { ownerKey } from './owner.js'
 import { Part } from './part.js'
-import { Clusters, Peers } from './peers.js'
+import { Peers } from './peers.js'
 import { Plots } from './plots.js'
 import { Sample } from './sample.js'
 import { Scroll } from './scroll.js'
@@ -29,7 +29,7 @@ const kindsWithoutText: readonly string[] = ['resnet', 'mlp', 'quadratic', 'loop
 export function App({ feed }: { readonly feed: Feed }) {
   const [isUnfolded, setUnfolded] = useState(false)
   const { history, link } = feed
-  const { config, stage, answers, sample, isLedElsewhere, homes, byCluster, clusters } = history.state
+  const { config, stage, answers, sample, isLedElsewhere, homes, byCluster } = history.state
   const writes = !kindsWithoutText.includes(config?.model.kind ?? 'gpt')
   const chats = (config?.data.template ?? history.dataset.conversations) !== undefined
   const problems = history.events.filter(({ isProblem }) => isProblem)
@@ -72,11 +72,6 @@ export function App({ feed }: { readonly feed: Feed }) {
         {byCluster.length > 1 && (
           <Part title="Clusters">
             <ClusterRows rows={byCluster} />
-          </Part>
-        )}
-        {clusters.length > 0 && (
-          <Part title="Clusters">
-            <Clusters clusters={clusters} />
           </Part>
         )}
         <Part title="Machines">

@@ -1,4 +1,4 @@
-// The clusters of a run without a hierarchy, and the bytes between them.
+// The clusters of a run, and the bytes between them.
 import type { ClusterRow } from '../../../protocol/core/reports.js'
 import { clusterColumns } from '../../format/clusters-text.js'
 import { Scroll } from './scroll.js'

@@ -1,5 +1,5 @@
 // Draws the workers' rounds on a canvas, fast enough for hundreds of rows and thousands of bars several times a second.
-import { type Bar, type Row, type Scale, strengthOf } from '../bars.js'
+import { type Bar, type Scale, strengthOf } from '../bars.js'
 import { colour } from './colours.js'
 
 export const rowHeight = 20
@@ -9,8 +9,8 @@ const letterWidth = 7
 const maxNameWidth = 110
 
 /** Width of the column with the workers' names, in px. */
-export const namesWidth = (rows: readonly Row[]): number =>
-  Math.min(maxNameWidth, 14 + letterWidth * Math.max(...rows.map(({ name }) => name.length)))
+export const namesWidth = (rows: readonly string[]): number =>
+  Math.min(maxNameWidth, 14 + letterWidth * Math.max(...rows.map((name) => name.length)))
 
 /** The visible part of the rows. */
 interface Shown {
@@ -23,7 +23,7 @@ interface Shown {
 
 export function drawRounds(
   canvas: HTMLCanvasElement,
-  rows: readonly Row[],
+  rows: readonly string[],
   bars: readonly Bar[],
   { picked, scale, top, height }: Shown,
 ): void {
@@ -42,12 +42,11 @@ export function drawRounds(
     expired: colour('expired'),
   }
   pen.fillStyle = colours.text
-  for (const [row, { name, isCluster }] of rows.entries()) {
+  pen.font = font
+  for (const [row, name] of rows.entries()) {
     if (!isSeen(row)) continue
-    pen.font = isCluster ? `bold ${font}` : font
     pen.fillText(name, 0, (row + 0.5) * rowHeight, left - 8)
   }
-  pen.font = font
   for (const bar of bars) {
     if (!isSeen(bar.row)) continue
     const { outcome } = bar.round

@@ -4,7 +4,7 @@ import { apartText } from '../../format/apart-text.js'
 import { bytesIfKnown, duration, loss, percent } from '../../format/numbers.js'
 import { preparation } from '../../format/preparation.js'
 import { isAway, type PeerState, silentMs, totalBytes } from '../../state/peer-state.js'
-import { clusterOf, type SwarmState } from '../../state/swarm-state.js'
+import type { SwarmState } from '../../state/swarm-state.js'
 import type { History } from '../history.js'
 import { byCluster, naturally } from '../order.js'
 import { Scroll } from './scroll.js'
@@ -125,11 +125,10 @@ function inOrder(
   return [...peers].sort(compare)
 }
 
-function leads({ name, cluster }: PeerState, state: SwarmState): readonly string[] {
+function leads({ name }: PeerState, state: SwarmState): readonly string[] {
   return [
     ...(name === state.leader ? ['leads'] : []),
     ...(state.byCluster.some(({ heads }) => heads.includes(name)) ? ['head'] : []),
-    ...(cluster !== null && clusterOf(state, cluster).leader === name ? [`leads ${cluster}`] : []),
   ]
 }
 
@@ -153,36 +152,3 @@ export function doing(peer: PeerState, { clock, rounds }: History): string {
     return 'in a round'
   return phaseLabels[phase] ?? phase
 }
-
-/** Table of clusters that are swarms of their own. */
-export const Clusters = ({ clusters }: Pick<SwarmState, 'clusters'>) => (
-  <Scroll label="clusters">
-    <table>
-      <thead>
-        <tr>
-          {['cluster', 'leader', 'own version', 'reports applied', 'contributions in them', 'staleness'].map(
-            (title) => (
-              <th key={title} scope="col" class={title === 'leader' ? 'words' : ''}>
-                {title}
-              </th>
-            ),
-          )}
-        </tr>
-      </thead>
-      <tbody>
-        {clusters
-          .toSorted((a, b) => naturally(a.name, b.name))
-          .map(({ name, leader, term, version, reports, contributions, staleness }) => (
-            <tr key={name}>
-              <th scope="row">{name}</th>
-              <td class="words">{leader === null ? 'none' : `${leader}, term ${term}`}</td>
-              <td>{version}</td>
-              <td>{reports}</td>
-              <td>{contributions}</td>
-              <td>{staleness ?? ''}</td>
-            </tr>
-          ))}
-      </tbody>
-    </table>
-  </Scroll>
-)

@@ -133,8 +133,7 @@ function Rounds({ history }: { readonly history: History }) {
   )
 }
 
-const isSame = (a: Round, b: Round): boolean =>
-  a.assignment === b.assignment && a.worker === b.worker && a.swarm === b.swarm
+const isSame = (a: Round, b: Round): boolean => a.assignment === b.assignment && a.worker === b.worker
 
 function outcomeOf({ outcome, endedMs, staleness }: Round, isLedElsewhere: boolean): string {
   if (outcome === 'open')
@@ -143,11 +142,10 @@ function outcomeOf({ outcome, endedMs, staleness }: Round, isLedElsewhere: boole
 }
 
 function wordsOf({ round }: Bar, { nowMs, state }: History): readonly string[] {
-  const { worker, swarm, steps, version, shard, beganMs, endedMs } = round
-  const unit = state.isHierarchical && swarm === null ? 'contributions' : 'steps'
+  const { worker, steps, version, shard, beganMs, endedMs } = round
   return [
-    `${worker}: ${steps} ${unit} from version ${version}`,
-    ...(shard === null || unit !== 'steps' ? [] : [`on shard ${shard} of the dataset`]),
+    `${worker}: ${steps} steps from version ${version}`,
+    ...(shard === null ? [] : [`on shard ${shard} of the dataset`]),
     `${duration(beganMs)} to ${endedMs === null ? 'now' : duration(endedMs)}, ${Math.round(((endedMs ?? nowMs) - beganMs) / 1_000)} s`,
     outcomeOf(round, state.isLedElsewhere),
   ]

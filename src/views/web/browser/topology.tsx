@@ -18,10 +18,9 @@ export function Topology({ standings: { places, ways }, state }: TopologyOptions
   const [box, width] = useWidth<HTMLDivElement>()
   const layout = layoutOf(places, width)
   const { height, boxes, spots, hasNames } = layout
-  const leaders = new Set(state.clusters.map(({ leader }) => leader))
   const rank = ({ name, isHere }: PlacedNode): string => {
     if (!isHere) return 'gone'
-    return name === state.leader ? 'leader' : leaders.has(name) ? 'cluster-leader' : ''
+    return name === state.leader ? 'leader' : ''
   }
   return (
     <div ref={box}>
@@ -61,11 +60,6 @@ export function Topology({ standings: { places, ways }, state }: TopologyOptions
           <span>
             <i class="dot leader" /> leads the run
           </span>
-          {leaders.size > 0 && (
-            <span>
-              <i class="dot cluster-leader" /> leads its cluster
-            </span>
-          )}
           {places.some(({ isHere }) => !isHere) && (
             <span>
               <i class="dot gone" /> gone

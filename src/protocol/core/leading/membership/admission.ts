@@ -137,16 +137,12 @@ function siteProblem(
   return `its dataset (${home.tokens} tokens) differs from that of its site, ${site.name} (${site.home.text.tokens} tokens); give --corpus a copy of that site's files, or use an ordinary ticket to be a site of its own`
 }
 
-/**
- * Returns why a peer may not join this cluster, or null if it may. An unknown name creates a cluster, except in a
- * hierarchy, whose shards are already divided among the clusters of the genesis.
- */
+/** Returns why a peer may not join this cluster, or null if it may. An unknown name creates a cluster. */
 function clusterProblem(cluster: string, proposed: LedgerState, setup: PeerSetup): string | null {
   const known = clustersInUse(setup, proposed)
   if (known.includes(cluster)) return null
   const choice = `choose one of: ${known.join(', ')}`
-  if (setup.isUpper || setup.run.hierarchy !== undefined || !nameSchema.safeParse(cluster).success)
-    return `this run has no cluster '${cluster}'; ${choice}`
+  if (!nameSchema.safeParse(cluster).success) return `this run has no cluster '${cluster}'; ${choice}`
   return known.length < maxClusters || cluster === ungrouped
     ? null
     : `a run has at most ${maxClusters} clusters; with --cluster, ${choice}`
@@ -283,7 +279,7 @@ function admit(ctx: StepContext, peer: PeerId, join: Join): void {
   const isTrusted = through?.limits?.role !== 'worker'
   const isNeeded = votes || (name === setup.run.validation.by && isTrusted)
   // Holding the outer state is the only job of a holder.
-  const onlyHolds = role === 'holder' && !setup.isUpper
+  const onlyHolds = role === 'holder'
   const trainsFirst = joinsQuickly(setup) && lead.proposed.members.get(peer)?.replica !== true
   const replica =
     isNeeded ||

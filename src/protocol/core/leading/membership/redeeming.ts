@@ -3,7 +3,6 @@
 // This is a read under the leader's lease, unless the ticket has a limited number of uses. Then the use is an entry, so
 // of two machines that race for the last one, only one gets it, even if the leader changes in between.
 
-import type { PeerId } from '../../../../base/ids.js'
 import { type Applicant, needsUse, ticketProblem } from '../../ledger/tickets.js'
 import type { PeerState } from '../../state.js'
 import type { StepContext } from '../../step-context.js'
@@ -16,15 +15,6 @@ export function onTicketShown(ctx: StepContext, applicant: Applicant): void {
   if (lead?.ready !== true || through === null || !holdsLease(ctx)) return
   if (ticketProblem(lead.proposed, applicant) === null && needsUse(lead.proposed, applicant))
     propose(ctx, { kind: 'redeem', invitation: through.invitation, peer })
-}
-
-/** Records a cluster's closed tickets. An upper swarm has only clusters and replicas as members, which are trusted. */
-export function onTicketsClosed(ctx: StepContext, from: PeerId, closed: readonly PeerId[]): void {
-  const { lead, setup } = ctx.state
-  if (lead?.ready !== true || !setup.isUpper || !lead.proposed.members.get(from)?.present) return
-  const tickets = closed.filter((one) => !lead.proposed.closed?.includes(one))
-  if (tickets.length > 0 && lead.proposed.finished === null && holdsLease(ctx))
-    propose(ctx, { kind: 'close', tickets })
 }
 
 /**

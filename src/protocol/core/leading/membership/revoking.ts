@@ -28,7 +28,7 @@ import { evict } from './evicting.js'
 /** A worker refused this often in a row, despite growing pauses, is broken or hostile. */
 export const maxRefusals = 8
 
-/** Handles a request from this peer's user or from the upper swarm. It stays pending until the ledger records it. */
+/** Handles a request from this peer's user. It stays pending until the ledger records it. */
 export function onRevokeRequested(ctx: StepContext, who: PeerId, reason: string): void {
   const { replica, setup, pendingRevocations } = ctx.state
   const reject = (why: string) => refuse(ctx, 'shut-out', nameOf(ctx, who), why)

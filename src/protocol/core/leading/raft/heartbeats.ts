@@ -15,7 +15,6 @@ import type { Heartbeat } from '../../messages.js'
 import { sendSitesTable } from '../../sites/table.js'
 import { changeLead, changeSites, changeTimes, emit, type StepContext, send } from '../../step-context.js'
 import { stepDown } from '../../terms.js'
-import { advanceUpperRound } from '../../upper/rounds.js'
 import { expireStrandedParts, orderArrived } from '../arrivals.js'
 import { welcome } from '../membership/admission.js'
 import { evict } from '../membership/evicting.js'
@@ -63,7 +62,6 @@ export function onHeartbeatTimer(ctx: StepContext): void {
   configureIfDue(ctx)
   promoteIfDue(ctx)
   stopIfDue(ctx)
-  advanceUpperRound(ctx)
   requestRevocation(ctx)
   finishRevocations(ctx)
   sendSitesTable(ctx)
@@ -93,7 +91,7 @@ function sendHeartbeats(ctx: StepContext): void {
     ...(setup.run.apart === 'train' && { steps: ledger.steps }),
   }
   // In a crowd, plain workers get only some heartbeats. After the end they get all, or they would stop waiting.
-  const every = isCrowd(lead.proposed, setup) && ledger.finished === null ? beatsPerCrowdBeat : 1
+  const every = isCrowd(lead.proposed) && ledger.finished === null ? beatsPerCrowdBeat : 1
   const members = presentMembers(lead.proposed)
     .filter(({ id }) => bucketOf(id, every) === lead.beats % every)
     .map(({ id }) => id)

@@ -16,7 +16,7 @@ import { entriesPerMessage } from './replication.js'
 export function publishEntries(ctx: StepContext, entries: readonly Entry[]): void {
   const { lead, setup, generation } = ctx.state
   if (lead === null) return
-  const isDirect = isCrowd(lead.proposed, setup)
+  const isDirect = isCrowd(lead.proposed)
   if (isDirect) sendToEach(ctx, entries)
   if (isPrivate(setup.run)) sendVerdictsWithinSites(ctx, lead.proposed, entries.filter(isVerdict), isDirect)
   for (const cluster of clustersOf(setup, lead.proposed)) {

@@ -193,11 +193,9 @@ export function endLongWaits(ctx: StepContext): void {
 
 /** Handles the timeout for `startPeers` workers to join. It is extended while a connected peer is still starting. */
 export function onGatherOver(ctx: StepContext): void {
-  const { lead, connected, setup } = ctx.state
+  const { lead, connected } = ctx.state
   if (lead === null) return
-  // In a hierarchy, connected peers may belong to another swarm.
-  const isFlat = setup.run.hierarchy === undefined && !setup.isUpper
-  const isPeerJoining = isFlat && connected.some((peer) => !lead.proposed.members.has(peer))
+  const isPeerJoining = connected.some((peer) => !lead.proposed.members.has(peer))
   if (isPeerJoining && !isGathered(ctx) && ctx.at - lead.since < maxGatherMs)
     return emit(ctx, { type: 'set-timer', name: 'gather', afterMs: gatherMs })
   changeRounds(ctx, { gatherOver: true })
@@ -227,10 +225,10 @@ const sitesPresent = (proposed: LedgerState): number =>
 
 /**
  * Whether the first rounds still wait for `startPeers` workers. The user asked for that number, so there is no timeout.
- * This does not hold for unattended runs, or for an upper swarm, whose number is merely that of its clusters.
+ * This does not hold for unattended runs.
  */
 function awaitsStartPeers({ state: { lead, setup } }: StepContext): boolean {
-  if (lead === null || setup.isUpper || setup.isUnattended) return false
+  if (lead === null || setup.isUnattended) return false
   return lead.proposed.window === 0 && sitesPresent(lead.proposed) < setup.run.startPeers
 }
 
@@ -433,7 +431,7 @@ function assign(
     base: replica.applied,
     baseDigest: replica.digest,
     ...(servedByReplica(proposed, team).includes(worker) ? {} : broadcastFor(ctx, worker, window)),
-    ...(isCrowd(proposed, setup) && { inCrowd: true }),
+    ...(isCrowd(proposed) && { inCrowd: true }),
     shard,
     ...round,
     ...(setup.isStreamed && {

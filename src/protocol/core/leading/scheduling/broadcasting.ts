@@ -60,7 +60,7 @@ export function prepareBroadcast(ctx: StepContext, workers: readonly PeerId[]): 
 function canReuseBroadcast({ proposed, broadcast }: LeaderState, setup: PeerSetup, window: number): boolean {
   // The older theta may be gone. Delay compensation needs it, and a broadcast without a delta is that theta itself.
   const isIndependentOfTheta = !setup.run.outer.compensation && broadcast.chain.at(-1)?.delta != null
-  const savesDeltas = isCrowd(proposed, setup) || proposed.tuned?.tuning.codec === 'int2'
+  const savesDeltas = isCrowd(proposed) || proposed.tuned?.tuning.codec === 'int2'
   return isIndependentOfTheta && broadcast.madeFor?.window === window && savesDeltas
 }
 
@@ -70,8 +70,8 @@ const entriesConsidered = 256
 /**
  * Chooses the downlink codec. With `auto`, it is the recipe's, or the strongest compression that a plain worker uses for uploads.
  */
-function codecFor({ proposed }: LeaderState, { log }: Replica, { run, isUpper }: PeerSetup): CodecName {
-  const given = isUpper ? 'fp32' : downlinkOf(run)
+function codecFor({ proposed }: LeaderState, { log }: Replica, { run }: PeerSetup): CodecName {
+  const given = downlinkOf(run)
   if (given !== 'auto') return given
   const { codec } = run.compression
   // Top-k suits a single worker's update, but theta combines the updates of all workers, so its change is dense.

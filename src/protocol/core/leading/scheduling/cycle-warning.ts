@@ -12,7 +12,7 @@ const settlingCycles = 2
 
 /** Warns if the entry between these two ledger states starts a mismatch. A lasting mismatch is reported only once. */
 export function warnOfBufferSizeMismatch(ctx: StepContext, before: LedgerState, after: LedgerState): void {
-  const { run, isUpper } = ctx.state.setup
+  const { run } = ctx.state.setup
   const { formulas, bufferSize: N } = run.outer
   if (run.recipe !== undefined || !hasCycle(run.outer)) return
   const workersIn = (ledger: LedgerState) => presentWorkers(ledger).length - teammatesIn(ledger, run)
@@ -23,14 +23,12 @@ export function warnOfBufferSizeMismatch(ctx: StepContext, before: LedgerState, 
   }
   if (!isMismatched(after) || isMismatched(before)) return
   const length = workersIn(after)
-  const key = isUpper ? 'run.hierarchy.outer.bufferSize' : 'run.outer.bufferSize'
   const effect =
     length < N ? 'the model learns more slowly than it could' : 'the model moves too far in each round'
-  const orRecipe =
-    isUpper || run.hierarchy || formulas
-      ? ''
-      : ', or remove it and set run.recipe: auto, which adapts to the number of workers'
+  const orRecipe = formulas
+    ? ''
+    : ', or remove it and set run.recipe: auto, which adapts to the number of workers'
   const who = length === 1 ? '1 worker trains' : `${length} workers train`
-  const message = `${key} is ${N}, but ${who}${teammatesIn(after, run) > 0 ? ' (a cluster counts as one)' : ''}, so ${effect}. In a new run, set it to the number of workers${orRecipe}.`
+  const message = `run.outer.bufferSize is ${N}, but ${who}${teammatesIn(after, run) > 0 ? ' (a cluster counts as one)' : ''}, so ${effect}. In a new run, set it to the number of workers${orRecipe}.`
   warn(ctx, message)
 }

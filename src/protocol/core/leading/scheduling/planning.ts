@@ -61,11 +61,9 @@ function tunedConfig(run: RunConfig, { proposed: { tuned } }: LeaderState): RunC
 /**
  * Whether a worker that began the run has not been measured yet. A user's loop is not calibrated, and its first steps are
  * slow. Without a wait, which `haveWaitedEnough` limits, the others might finish a short run before it is back.
- * Clusters are not calibrated either, but an upper swarm begins with those that are present.
  */
-const awaitsFirstSpeeds = ({ proposed }: LeaderState, { run, isUpper }: PeerSetup): boolean =>
+const awaitsFirstSpeeds = ({ proposed }: LeaderState, { run }: PeerSetup): boolean =>
   run.grace === 'auto' &&
-  !isUpper &&
   proposed.window === 1 &&
   proposed.open.some(({ worker }) => speedOf(memberOf(proposed, worker)) === null)
 

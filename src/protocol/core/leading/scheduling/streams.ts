@@ -28,10 +28,8 @@ export function shardToStream(ledger: LedgerState, worker: PeerId, steps: number
     .map((shard, index) => {
       const consumed = consumedSteps(shard)
       const epochs = Math.floor((consumed + steps - 1) / (shard.epochSteps ?? Number.POSITIVE_INFINITY))
-      return { index, size: shard.size, epochs, isOther: Number(index !== own), consumed }
+      return { index, epochs, isOther: Number(index !== own), consumed }
     })
-    // In a hierarchical run, the shards of other clusters have no size.
-    .filter(({ size }) => size > 0)
     .sort(
       (a, b) =>
         a.epochs - b.epochs ||

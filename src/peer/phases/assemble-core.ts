@@ -1,0 +1,110 @@
+// Assembles the core and its runtime from the real network, disk and trainer.
+
+import type { PeerId } from '../../base/ids.js'
+import { replicasOf } from '../../protocol/core/leading/membership/admission.js'
+import { siteOf } from '../../protocol/core/ledger/ledger.js'
+import type { PeerState } from '../../protocol/core/state.js'
+import { isLarge, sharingBytes } from '../../protocol/outer/memory.js'
+import { hasSlowHost } from '../../protocol/outer/round-costs.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
+import { spareMemory } from '../../training/engine/memory/available-memory.js'
+import { saveGenesis } from '../join/founding.js'
+import { realWorld } from '../real-world.js'
+import { ApartWork } from '../runtime/apart/apart-work.js'
+import { type EncodeRequest, encodeGradient } from '../runtime/coding.js'
+import type { Dispatch } from '../runtime/driver.js'
+import { Rounds } from '../runtime/rounds.js'
+import { StepExchanges } from '../runtime/step-exchange.js'
+import { SwarmPeer, type SwarmPeerParts } from '../runtime/swarm-peer.js'
+import { simdArithmetic } from '../simd-arithmetic.js'
+import { OuterThreadDied } from '../state/outer-thread.js'
+import type { StorableSnapshot } from '../store/snapshot.js'
+import { StoreError } from '../store/store-error.js'
+import type { RealPeer } from './enter-run.js'
+import type { PreparedPeer } from './prepare-trainer.js'
+
+export function assembleCore(
+  peer: PreparedPeer,
+  parts: Pick<SwarmPeerParts<StorableSnapshot>, 'setup' | 'report' | 'observer' | 'fail'>,
+): RealPeer {
+  const { mesh, identity, ownStates, trainer, account, evaluation, results, entered, record } = peer
+  const { apart, workerFiles, options, membership } = peer
+  const { setup, fail } = parts
+  const first = ownStates.firstVersion(trainer)
+  let hasGenesis = entered.isKept || entered.founds
+  const core: RealPeer = new SwarmPeer({
+    ...parts,
+    mesh,
+    world: realWorld,
+    log: identity.replica.log,
+    payloads: identity.replica.payloads,
+    snapshots: ownStates.snapshots,
+    states: ownStates.states,
+    corpus: peer.corpus,
+    work: takeRounds,
+    bestStore: results.checkpointer,
+    checkpoint: (...checkpoint) => results.checkpointer.keep(...checkpoint),
+    newRoom: isLarge(setup.parameters) ? workerFiles.newFile : undefined,
+    deltaBase: (name) => first.deltaBase(name),
+    evaluate: (theta, batches = setup.run.validation.batches) => evaluation.evaluate(theta, batches),
+    initialModel: () => ownStates.initialModel(trainer),
+    conclude: (say) => {
+      account.finish()
+      say(account.finalStats(mesh.traffic()))
+    },
+    shutOut: (revocation) => {
+      peer.revocations.add([revocation])
+      mesh.reconsider()
+    },
+    beforeEffect: (_, { finishing, joined }) => {
+      if (finishing !== null) account.finish()
+      if (!joined || hasGenesis) return
+      // An admitted peer saves the genesis, so that it can return without the others' help.
+      saveGenesis(peer.disk.run.genesis, entered.genesis).catch(fail)
+      hasGenesis = true
+    },
+    isFatal: (error) => error instanceof StoreError || error instanceof OuterThreadDied,
+  })
+  return core
+
+  function takeRounds(dispatch: Dispatch) {
+    const ensureShard = async (shard: number) =>
+      entered.dataset.ensureShard?.(shard, () => replicasKnownTo(core.driver.state))
+    const { stream } = entered.dataset
+    stream?.useReplicas(() => replicasKnownTo(core.driver.state))
+    const encode = (uncoded: EncodeRequest) => encodeGradient(uncoded, realWorld)
+    const shared = {
+      trainer,
+      encode,
+      time: account,
+      world: realWorld,
+      dispatch,
+      fail,
+      ensureShard,
+      feed: stream?.feed,
+    }
+    const hasRoom = () =>
+      !isLarge(setup.parameters) ||
+      sharingBytes(setup.parameters) <=
+        Math.min(spareMemory(), (options.maxMemory ?? Infinity) - process.memoryUsage.rss())
+    const isOfSite = (id: PeerId) =>
+      !isPrivate(setup.run) || siteOf({ id, through: membership?.invitationOf(id) }) === siteOf(setup.self)
+    const rounds = new Rounds({
+      ...shared,
+      records: workerFiles,
+      newVector: workerFiles.newVector,
+      exchanges: new StepExchanges({ mesh, world: realWorld, clip: setup.run.inner.clip, hasRoom, isOfSite }),
+      run: setup.run,
+      ...(hasSlowHost(setup) && { hasSlowHost: true }),
+      ...((hasSlowHost(setup) || setup.splitting) && { arithmetic: simdArithmetic() }),
+    })
+    if (record !== null) rounds.restore(record)
+    return { rounds, apart: new ApartWork({ ...shared, setup, rounds, mesh, records: apart }) }
+  }
+}
+
+/** The known holders of the outer state, other than the peer itself. */
+function replicasKnownTo({ setup, replica, replicas }: PeerState): readonly PeerId[] {
+  const known = replica === null ? replicas : replicasOf(replica.ledger)
+  return known.flatMap(({ peer }) => (peer === setup.self.id ? [] : [peer]))
+}
