@@ -4,7 +4,7 @@
 const layers = ['base', 'protocol', 'data|training|network', 'views', 'peer', 'lab', 'cli|api|build']
 
 const pure = '^src/(base/[^/]+$|protocol/)'
-const purePackages = 'zod|msgpackr|multiformats|yaml|immutable|fastest-levenshtein'
+const purePackages = 'zod|msgpackr|multiformats|yaml|immutable|fastest-levenshtein|canonicalize|@noble/hashes'
 const toolPackages =
   '@biomejs|c8|dependency-cruiser|esbuild|fast-check|hyparquet-writer|mocha|playwright-core|typedoc|typescript|typescript-native'
 const npm = ['npm', 'npm-dev', 'npm-optional', 'npm-peer', 'npm-no-pkg', 'npm-unknown']

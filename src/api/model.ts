@@ -1,6 +1,6 @@
 // Loads a trained model into your own program, to generate text and to answer questions.
 
-import { SerialQueue } from '../base/serial-queue.js'
+import pLimit from 'p-limit'
 import { UserError } from '../base/user-error.js'
 import { opening } from '../data/chat/conversation.js'
 import {
@@ -74,11 +74,11 @@ export async function loadModel(place: string, options: ModelOptions = {}): Prom
   if (isPeft(path)) await fetchPeftBase(path, listener)
   const trained = await loadTrainedModel(path, checkpoint, undefined, listener)
   const writer = await openWriter(trained, { ...rest, engine, int8 }, warn)
-  const queue = new SerialQueue()
+  const queue = pLimit(1)
   let isClosed = false
   const inTurn = async (work: () => Promise<Generated>) => {
     if (isClosed) throw new UserError('usage', 'the model is closed', 'load it again with loadModel')
-    return queue.take(work)
+    return queue(work)
   }
   return {
     generate: (prompt, given = {}) =>
@@ -99,7 +99,7 @@ export async function loadModel(place: string, options: ModelOptions = {}): Prom
       }),
     close: () => {
       isClosed = true
-      return queue.take(writer.close)
+      return queue(writer.close)
     },
   }
 }

@@ -1,13 +1,19 @@
 // Adds up the scores of one model, or of two on the same questions, in memory that does not grow with their number.
 import * as z from 'zod'
 import { mean } from '../../base/statistics.js'
-import { cut } from '../../views/format/format.js'
 import { metricNames } from './metric-names.js'
 import type { Judgement, Metric } from './metrics.js'
 import { differenceSchema, PairedScores } from './paired.js'
 import { chrF, type NgramCounts } from './text-scores.js'
 
 const limits = { examplesOfEachKind: 25, characters: 2_000, scoreNames: 100 }
+
+function short(text: string): string {
+  const characters = [...text]
+  return characters.length <= limits.characters
+    ? text
+    : `${characters.slice(0, limits.characters - 1).join('')}…`
+}
 
 const exampleSchema = z.object({
   kind: z.enum(['better', 'worse', 'wrong', 'right']),
@@ -65,7 +71,7 @@ export class Scoreboard {
   ) {}
 
   get baseline(): Results['baseline'] {
-    return { answer: cut(this.commonest, limits.characters), score: this.#baselineSum / this.count }
+    return { answer: short(this.commonest), score: this.#baselineSum / this.count }
   }
 
   /** There is no winner if the other model would be ahead with full marks for the answers that could not be read. */
@@ -109,7 +115,6 @@ export class Scoreboard {
     const gain = Number((own - other).toFixed(12))
     this.paired.add(gain)
     const kind = gain > 0 ? 'better' : gain < 0 ? 'worse' : own < 1 ? 'wrong' : 'right'
-    const short = (text: string) => cut(text, limits.characters)
     const alike = this.examples.filter((one) => one.kind === kind)
     // Test sets are often sorted by their answers, so the first examples would all be the same.
     const isRepeated = alike.at(-1)?.expected === expected && alike.at(-1)?.answers[0] === answers[0]

@@ -1,9 +1,9 @@
 // The versions that a simulated process holds. They are passed between peers by reference; only the
 // size of their bytes matters.
 
+import pLimit from 'p-limit'
 import type { Hash, Version } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
-import { SerialQueue } from '../../base/serial-queue.js'
 import type { ServedThetas } from '../../peer/runtime/executor.js'
 import type { FetchedThetas } from '../../peer/runtime/model-fetches.js'
 import type { LatestStates } from '../../peer/runtime/replica-duties.js'
@@ -47,7 +47,7 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Ser
   readonly isOnDisk = false
   /** Apart from the versions, whose digests are compared between peers. */
   readonly #broadcasts = new Map<Version, Float32Array>()
-  readonly #turns = new SerialQueue()
+  readonly #turns = pLimit(1)
   #newest: Version
   #oldestWhole: Version = 0
 
@@ -59,7 +59,7 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Ser
   }
 
   apply(entry: ApplyEntry, ledger: LedgerState, payload: Uint8Array): Promise<StateDigests> {
-    return this.#turns.take(async () => {
+    return this.#turns(async () => {
       const { version } = ledger
       const before = this.held.get(version - 1)
       if (before === undefined) throw new Error(`version ${version - 1} is missing`)
@@ -150,7 +150,7 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Ser
   }
 
   receive(bytes: Uint8Array, stateDigest: Hash): Promise<{ readonly ledger: LedgerState } & StateDigests> {
-    return this.#turns.take(async () => {
+    return this.#turns(async () => {
       const given = givenAs.get(bytes)
       if (given?.stateDigest !== stateDigest || !this.parts.outerSteps.isGenuine(given.outer))
         throw new Error('the state digest does not match')

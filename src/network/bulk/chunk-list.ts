@@ -1,6 +1,7 @@
 // The chunks of a content, with their positions and hashes, and sets of chunks that a peer holds.
+
+import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js'
 import { chunkBytesOf, chunkCountOf, nameOfChunks } from '../../base/content.js'
-import { fromHex, toHex } from '../../base/hex.js'
 import { type Hash, hash } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 
@@ -27,7 +28,7 @@ export class ChunkList {
     if (packed.byteLength !== count * HASH_BYTES) {
       throw new Error(`it lists ${packed.byteLength / HASH_BYTES} chunks, but ${bytes} bytes have ${count}`)
     }
-    const hex = toHex(packed)
+    const hex = bytesToHex(packed)
     const hashes = Array.from({ length: count }, (_, i) =>
       hash(hex.slice(2 * HASH_BYTES * i, 2 * HASH_BYTES * (i + 1))),
     )
@@ -35,7 +36,7 @@ export class ChunkList {
   }
 
   packed(): Uint8Array {
-    return fromHex(this.hashes.join(''))
+    return hexToBytes(this.hashes.join(''))
   }
 
   get count(): number {

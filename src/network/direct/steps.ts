@@ -1,8 +1,8 @@
 // Shared steps: the machines of a team send each other their gradients, over one long-lived stream per peer and direction.
 import type { Connection, Stream } from '@libp2p/interface'
 import * as lengthPrefixed from 'it-length-prefixed'
+import pLimit, { type LimitFunction } from 'p-limit'
 import { type PeerId, peerId } from '../../base/ids.js'
-import { SerialQueue } from '../../base/serial-queue.js'
 import type { StepChannel } from '../../protocol/ports/mesh.js'
 import { decode, encode } from '../../protocol/wire/codec.js'
 import {
@@ -18,7 +18,7 @@ export const STEPS_PROTOCOL = '/skein/steps/1'
 
 /** The sender bounds the queue: it holds the messages of one step, and those of a step that was given up are dropped. */
 interface Outbox {
-  readonly queue: SerialQueue
+  readonly queue: LimitFunction
   stream?: Stream
 }
 
@@ -39,7 +39,7 @@ export class StepsProtocol implements StepChannel {
   send(to: PeerId, message: StepMessage, stale?: AbortSignal): boolean {
     const connection = this.connectionTo(to)
     if (connection === undefined) return false
-    const outbox = this.#outboxes.get(to) ?? { queue: new SerialQueue() }
+    const outbox = this.#outboxes.get(to) ?? { queue: pLimit(1) }
     this.#outboxes.set(to, outbox)
     const write = async () => {
       if (stale?.aborted) return
@@ -50,7 +50,7 @@ export class StepsProtocol implements StepChannel {
       await waitForRoom(outbox.stream)
     }
     // The team notices a lost message by its deadline, and the next one opens a new stream.
-    outbox.queue.take(write).catch(() => {})
+    outbox.queue(write).catch(() => {})
     return true
   }
 

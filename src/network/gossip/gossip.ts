@@ -7,8 +7,8 @@ import {
   TopicValidatorResult,
 } from '@chainsafe/libp2p-gossipsub'
 import type { ComponentLogger, Connection, PrivateKey, PeerId as RemoteId, Stream } from '@libp2p/interface'
+import pLimit from 'p-limit'
 import { peerId as asPeerId, type PeerId, type RunId } from '../../base/ids.js'
-import { SerialQueue } from '../../base/serial-queue.js'
 import { FRAME_CAP_BYTES } from '../../protocol/wire/frames.js'
 import type { Budget } from '../flow/budget.js'
 import type { Meter } from '../flow/meter.js'
@@ -51,7 +51,7 @@ export class Gossip {
   /** Gossipsub's own choice of recipients, before we filter it. */
   #select!: Pubsub['selectPeersToPublish']
   /** Keeps messages in the order in which they were published, although signing is asynchronous. */
-  readonly #turns = new SerialQueue()
+  readonly #turns = pLimit(1)
   /** Which peers may receive the message that is being published right now. */
   #mayReceive: (peer: PeerId) => boolean = everyone
 
@@ -211,7 +211,7 @@ export class Gossip {
       )
     }
     const options = { floodPublish: reach === 'everyone' }
-    return this.#turns.take(async () => {
+    return this.#turns(async () => {
       this.#mayReceive = mayReceive
       return (await this.#pubsub.publish(topic, bytes, options)).recipients.length
     })
@@ -242,7 +242,7 @@ export class Gossip {
     if (protocol === undefined) return
     const stream = await connection.newStream(protocol, { runOnLimitedConnection: true })
     const withStream = this.#meteredConnection(overlay(connection, { newStream: async () => stream }))
-    await this.#turns.take(() => {
+    await this.#turns(() => {
       void this.#streams
         .get(peer)
         ?.close()

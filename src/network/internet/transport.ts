@@ -13,6 +13,7 @@ import {
 } from '@libp2p/interface'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { Stream } from 'hyperdht'
+import { LRUCache } from 'lru-cache'
 import { raceSignal } from 'race-signal'
 import type { PeerId, RunId } from '../../base/ids.js'
 import type { Cause } from '../../protocol/ports/probe.js'
@@ -57,7 +58,7 @@ export class InternetTransport implements Transport {
   readonly [transportSymbol] = true
   readonly [Symbol.toStringTag] = 'hyperdht'
   readonly #node: DhtNode
-  readonly #attempts = new Map<string, Attempt>()
+  readonly #attempts = new LRUCache<string, Attempt>({ max: MAX_ATTEMPTS })
   readonly #stopped = new AbortController()
   #components!: Components
   #seeking: NodeJS.Timeout | undefined
@@ -163,7 +164,6 @@ export class InternetTransport implements Transport {
       },
     )
     this.#attempts.set(key, attempt)
-    if (this.#attempts.size > MAX_ATTEMPTS) this.#attempts.delete(this.#attempts.keys().next().value!)
     return attempt.connection
   }
 

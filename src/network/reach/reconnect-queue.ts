@@ -3,6 +3,7 @@
 
 import type { PeerInfo } from '@libp2p/interface'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import { LRUCache } from 'lru-cache'
 import { type PeerId, peerId } from '../../base/ids.js'
 import { maxFullMesh } from '../../protocol/core/ledger/crowd.js'
 import type { Address } from '../../protocol/core/messages.js'
@@ -56,7 +57,7 @@ export interface ReconnectOptions {
 
 interface KnownPeer {
   /** Each address with its source, newest last. */
-  readonly addresses: Map<string, AddressSource>
+  readonly addresses: LRUCache<string, AddressSource>
   /** The address at which the peer was reached last. */
   lastWorkingAddress: string | null
   isNeeded: boolean
@@ -198,14 +199,9 @@ export class ReconnectQueue {
       const address = `${withPeer(announced, peer)}`
       // Others may pass on outdated addresses, so only the peer itself can make a known address the newest
       // again.
-      const before = entry.addresses.get(address)
+      const before = entry.addresses.peek(address)
       if (before !== undefined && by !== 'itself') continue
-      entry.addresses.delete(address)
-      // A peer has only a few addresses at a time, so older ones are stale.
       entry.addresses.set(address, before ?? by)
-      if (entry.addresses.size > MAX_ADDRESSES) {
-        entry.addresses.delete(entry.addresses.keys().next().value as string)
-      }
     }
     return entry
   }
@@ -252,7 +248,7 @@ export class ReconnectQueue {
       if (next === undefined || performance.now() >= detourAtMs) void this.#detour(peer, entry)
       if (next === undefined) return
       tried.add(next.address)
-      const by = entry.addresses.get(next.address) ?? 'itself'
+      const by = entry.addresses.peek(next.address) ?? 'itself'
       if (await this.#dial(peer, multiaddr(next.address), by, next.timeoutMs)) return
     }
   }
@@ -338,7 +334,8 @@ export class ReconnectQueue {
 const DETOUR_AT_ONCE: KnownPeer['detour'] = { dueMs: 0, backoffMs: BACKOFF_MS.first }
 
 const newEntry = (): KnownPeer => ({
-  addresses: new Map(),
+  // A peer has only a few addresses at a time, so older ones are stale.
+  addresses: new LRUCache({ max: MAX_ADDRESSES }),
   lastWorkingAddress: null,
   isNeeded: false,
   backoffMs: BACKOFF_MS.first,
@@ -346,7 +343,7 @@ const newEntry = (): KnownPeer => ({
   timer: null,
 })
 
-const newestFirst = ({ addresses }: KnownPeer): string[] => [...addresses.keys()].toReversed()
+const newestFirst = ({ addresses }: KnownPeer): string[] => [...addresses.keys()]
 
 /**
  * The pause before the next attempt. Jitter keeps peers that lost the same one from all returning at once.

@@ -3,8 +3,8 @@
 
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
+import pLimit from 'p-limit'
 import * as z from 'zod'
-import { SerialQueue } from '../../base/serial-queue.js'
 import type { TrainedApart } from '../../protocol/core/apart/state.js'
 import type { ApartRecords } from '../../protocol/inner/apart-records.js'
 import { apartFields } from '../../protocol/wire/apart.js'
@@ -27,7 +27,7 @@ export class ApartCheckpointer implements ApartRecords {
   #latest: ApartModel | null = null
   #isWritten = true
   #nextWriteMs = 0
-  readonly #queue = new SerialQueue()
+  readonly #queue = pLimit(1)
   readonly #path: string
 
   constructor(
@@ -61,7 +61,7 @@ export class ApartCheckpointer implements ApartRecords {
   async keep(position: Float32Array, trained: TrainedApart): Promise<void> {
     this.#latest = { position, trained }
     this.#isWritten = false
-    if (this.now() >= this.#nextWriteMs) await this.#queue.take(() => this.#write())
+    if (this.now() >= this.#nextWriteMs) await this.#queue(() => this.#write())
   }
 
   async position(): Promise<Float32Array> {
@@ -71,12 +71,12 @@ export class ApartCheckpointer implements ApartRecords {
 
   async forget(): Promise<void> {
     this.#latest = null
-    await this.#queue.take(() => rm(this.#path, { force: true }))
+    await this.#queue(() => rm(this.#path, { force: true }))
   }
 
   /** Writes the latest model before the peer stops, if its write was deferred or has failed. */
   async close(): Promise<void> {
-    await this.#queue.take(() => this.#write())
+    await this.#queue(() => this.#write())
   }
 
   /** Returns the warning for a run that ended before it merged this model, or null if there is nothing to merge. */

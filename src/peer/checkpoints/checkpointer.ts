@@ -10,8 +10,8 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as after } from 'node:timers/promises'
+import pLimit from 'p-limit'
 import type { Version } from '../../base/ids.js'
-import { SerialQueue } from '../../base/serial-queue.js'
 import { type Vector, whileKept } from '../../base/vectors.js'
 import type { EffectOf } from '../../protocol/core/events.js'
 import type { Report } from '../../protocol/core/reports.js'
@@ -72,7 +72,7 @@ export class Checkpointer implements BestStore {
   #reported: Version = 0
   /** The version whose checkpoint this peer wrote from a broadcast, and which the exact parameters may replace. */
   #approximate: Version | null = null
-  readonly #queue = new SerialQueue()
+  readonly #queue = pLimit(1)
   #isWriteScheduled = false
   #isClosed = false
   #nextWriteMs = 0
@@ -88,13 +88,13 @@ export class Checkpointer implements BestStore {
     const waitMs = Math.max(0, this.#nextWriteMs - this.#now())
     void after(waitMs, undefined, { ref: false }).then(() => {
       this.#isWriteScheduled = false
-      if (!this.#isClosed) void this.#queue.take(() => this.#writeNewest(false)).catch(() => {})
+      if (!this.#isClosed) void this.#queue(() => this.#writeNewest(false)).catch(() => {})
     })
   }
 
   /** Writes and reports a version for which the run requires a checkpoint. @throws StoreError */
   async keep(version: Version, theta: Vector, loss: number | null): Promise<void> {
-    await this.#queue.take(() => this.#writeRequired({ version, theta: async () => theta }, loss))
+    await this.#queue(() => this.#writeRequired({ version, theta: async () => theta }, loss))
   }
 
   /**
@@ -117,20 +117,20 @@ export class Checkpointer implements BestStore {
       report({ type: 'best', version, loss, firstLoss, isResult, path })
       return true
     }
-    return this.#queue.take(() => this.#withLock(keep))
+    return this.#queue(() => this.#withLock(keep))
   }
 
   /** Records a validation loss in the version's checkpoint, if that exists. @throws StoreError */
   async validated(version: Version, loss: number): Promise<void> {
     const { folder, firstLoss } = this.parts
-    await this.#queue.take(() =>
+    await this.#queue(() =>
       writeLossesInPlace(versionPath(folder, version), { loss, firstLoss: firstLoss() }),
     )
   }
 
   /** Opens the bytes of a version's parameters, or returns null if they are not on disk. @throws StoreError */
   open(version: Version): ReturnType<typeof openTheta> {
-    return this.#queue.take(() => openTheta(versionPath(this.parts.folder, version)))
+    return this.#queue(() => openTheta(versionPath(this.parts.folder, version)))
   }
 
   /**
@@ -140,9 +140,7 @@ export class Checkpointer implements BestStore {
    * @throws StoreError
    */
   async read(version: Version): Promise<Vector | undefined> {
-    return (
-      (await this.#queue.take(() => checkpointVector(versionPath(this.parts.folder, version)))) ?? undefined
-    )
+    return (await this.#queue(() => checkpointVector(versionPath(this.parts.folder, version)))) ?? undefined
   }
 
   /** Returns the parameters of the version that `close` wrote, from memory or else from disk. @throws StoreError */
@@ -154,7 +152,7 @@ export class Checkpointer implements BestStore {
   /** Writes the newest version before the peer stops, and ends background writes. @throws StoreError */
   async close(): Promise<void> {
     this.#isClosed = true
-    await this.#queue.take(() => {
+    await this.#queue(() => {
       this.#final = this.#newest
       return this.#writeNewest(true)
     })

@@ -4,8 +4,8 @@
 // that is unavailable or invalid is left out with a warning. If averaging fails altogether, the team head reports its
 // own contribution instead, so the core always gets an `aggregated` event.
 
+import pLimit from 'p-limit'
 import type { AssignmentId, Hash } from '../../base/ids.js'
-import { SerialQueue } from '../../base/serial-queue.js'
 import { sum } from '../../base/statistics.js'
 import type { Vector } from '../../base/vectors.js'
 import { sliceOf, type WritableVector } from '../../base/vectors.js'
@@ -65,7 +65,7 @@ export class Aggregates {
   readonly #residualBuffers: WritableVector[] = []
   /** The average that awaits its verdict. Its residual replaces `#residual` only if it is applied. */
   #latest: { readonly assignment: AssignmentId; readonly coded: EncodedGradient } | null = null
-  readonly #queue = new SerialQueue()
+  readonly #queue = pLimit(1)
 
   constructor(private readonly parts: AggregateParts) {}
 
@@ -80,7 +80,7 @@ export class Aggregates {
       return []
     }
     void Promise.all(team.map((part) => this.#fetchAndCheck(part, own).catch(leaveOut)))
-      .then((checked) => this.#queue.take(() => this.#average(checked.flat(), own, codec)))
+      .then((checked) => this.#queue(() => this.#average(checked.flat(), own, codec)))
       .catch((error) => {
         warn(`Could not average this cluster's contributions: ${reasonOf(error)}`)
         return own

@@ -10,9 +10,9 @@
 // An aborted round is not reported and leaves the residual unchanged. An error in training or encoding fails only the
 // round, but an error in saving stops the peer.
 
+import pLimit from 'p-limit'
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Hash, Version } from '../../base/ids.js'
-import { SerialQueue } from '../../base/serial-queue.js'
 import { type Vector, type WritableVector, whileKept } from '../../base/vectors.js'
 import type { Assignment, Verdict } from '../../protocol/core/ledger/entries.js'
 import type { Manifest } from '../../protocol/core/messages.js'
@@ -113,7 +113,7 @@ export class Rounds implements Work {
   /** Why the latest round failed; null if it succeeded. */
   #failure: Error | null = null
   /** Serializes encoding and verdicts, because each of them reads the residual that the previous one left. */
-  readonly #queue = new SerialQueue()
+  readonly #queue = pLimit(1)
   /** Resolves once the latest result in the trainer's memory has been read; the next round overwrites it. */
   #resultRead: Promise<unknown> = Promise.resolve()
 
@@ -219,14 +219,12 @@ export class Rounds implements Work {
       this.#appliedFragments.set(assignment, fragment)
     const undone = outcome === 'apply' ? null : kept.residual
     if (undone !== null) this.#toUndo.add(undone)
-    this.#queue
-      .take(async () => {
-        await this.parts.records.settle(assignment, outcome ?? 'expire')
-        if (undone === null) return
-        this.#residual = await this.#residualWithout(undone)
-        this.#toUndo.delete(undone)
-      })
-      .catch(this.parts.fail)
+    this.#queue(async () => {
+      await this.parts.records.settle(assignment, outcome ?? 'expire')
+      if (undone === null) return
+      this.#residual = await this.#residualWithout(undone)
+      this.#toUndo.delete(undone)
+    }).catch(this.parts.fail)
   }
 
   async #run(
@@ -240,7 +238,7 @@ export class Rounds implements Work {
     const running = await this.#start(attempt, assignment, requireTheta(assignment.base, theta), without)
     if (running === null) return
     const result = { ...(await running.result), shared: this.#exchange?.end() }
-    const finished = this.#queue.take(() =>
+    const finished = this.#queue(() =>
       this.#finish(attempt, assignment, running.start, result, codec, beganAt),
     )
     this.#resultRead = finished.catch(() => {})
@@ -322,7 +320,7 @@ export class Rounds implements Work {
     }
     // This avoids an unhandled rejection before the promise is awaited. An error still fails the round.
     held.catch(() => {})
-    return this.#queue.take(async () => {
+    return this.#queue(async () => {
       const theta = await held
       const position = await this.#positions.continuedFrom(theta, this.#residual, unapplied(theta))
       if (this.#mixing === 0) return { position, drift: null, takenIn: [] }
@@ -369,7 +367,7 @@ export class Rounds implements Work {
     // Steps ahead modify the optimizer state, so they can start before the save only if that state is not part of it.
     const continuesEarly = this.parts.hasSlowHost && this.parts.records.needsInner === false
     const inner = continuesEarly ? null : result.inner
-    if (continuesEarly) this.#overlap.startStepsAhead(this.#queue.settled())
+    if (continuesEarly) this.#overlap.startStepsAhead(this.#queue(() => {}))
     const { density, feedback } = this.parts.run.compression
     const fragmentField = fragment === undefined ? {} : { fragment }
     const into = await this.#acquireBuffer(gradient.length, before)

@@ -2,7 +2,7 @@
 // A run that the founder offers to its group is a stage too, but accepts only the group's certificates and its own.
 
 import { randomBytes } from 'node:crypto'
-import { fromHex, toHex } from '../../base/hex.js'
+import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js'
 import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { verifySignature } from '../../network/admission/signatures.js'
@@ -30,7 +30,7 @@ export function asNextStage(
 ): Genesis {
   const stage = stageOf(previous) + 1
   // Random, because a run that fails to start has printed a ticket, and the next one gets its stage number.
-  const offer = isOffer ? { id: toHex(randomBytes(8)), firstStage: stage } : previous.continues?.offer
+  const offer = isOffer ? { id: bytesToHex(randomBytes(8)), firstStage: stage } : previous.continues?.offer
   const continues = {
     origin: originOf(previous, sha256),
     stage,
@@ -41,7 +41,7 @@ export function asNextStage(
   }
   const { heldOutBy: _, ...withoutRule } = genesis.data
   const data = isOffer || splitRuleOf(genesis) === splitRuleOf(previous) ? genesis.data : withoutRule
-  const signature = toHex(sign(statement({ ...genesis, data, continues })))
+  const signature = bytesToHex(sign(statement({ ...genesis, data, continues })))
   return { ...genesis, data, continues: { ...continues, signature } }
 }
 
@@ -51,7 +51,7 @@ const splitRuleOf = ({ run, data: { heldOutBy } }: Genesis): string =>
 
 /** No ticket has the hash of a later stage, so without a signature any member could make one up. */
 export const isSignedByFounder = (genesis: Genesis): boolean =>
-  verifySignature(genesis.founder, statement(genesis), fromHex(genesis.continues?.signature ?? ''))
+  verifySignature(genesis.founder, statement(genesis), hexToBytes(genesis.continues?.signature ?? ''))
 
 const statement = ({ continues, ...genesis }: Genesis): Uint8Array => {
   const { origin, stage, offer, revoked } = continues ?? {}

@@ -1,9 +1,9 @@
 // The versions that a replica holds. A separate thread takes the outer step of each applied contribution and
 // returns the resulting theta.
 
+import pLimit from 'p-limit'
 import type { Hash, Version } from '../../base/ids.js'
 import { copiedBytes, copyToParts, joined, vectorOf } from '../../base/node/copying.js'
-import { SerialQueue } from '../../base/serial-queue.js'
 import { isHandle, keep, type Vector, wholeOf } from '../../base/vectors.js'
 import type { ApplyEntry } from '../../protocol/core/ledger/entries.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
@@ -46,7 +46,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
   /** The versions that are still needed, until that request has taken effect. */
   #needed: NeededVersions | null = null
   #closed = false
-  readonly #turns = new SerialQueue()
+  readonly #turns = pLimit(1)
 
   /**
    * @param entry the thread's program; a parameter so that tests can run one that dies
@@ -58,14 +58,14 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
     private readonly onHeld: OnHeld = () => {},
     private readonly large: LargeState | null = null,
   ) {
-    const discard = () => void this.#turns.take(() => this.#discardUnused())
+    const discard = () => void this.#turns(() => this.#discardUnused())
     this.#held = new HeldVersions(large !== null, () => this.#opened(), discard)
     this.#thetas = this.#held.thetas
   }
 
   /** Creates the state of a new run. */
   found(theta: Float32Array, ledger: LedgerState): Promise<StateDigests> {
-    return this.#turns.take(() =>
+    return this.#turns(() =>
       this.#install(
         { theta, slots: {}, phases: new Array<number>(fragmentCount(this.setup)).fill(0) },
         ledger,
@@ -81,7 +81,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
    * the current state then stays
    */
   install({ outer, ledger, stateDigest }: SnapshotOf<Vector>): Promise<StateDigests> {
-    return this.#turns.take(() => this.#install(outer, ledger, stateDigest))
+    return this.#turns(() => this.#install(outer, ledger, stateDigest))
   }
 
   async ledgerIn(bytes: Fetched): Promise<LedgerState> {
@@ -94,7 +94,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
    * @throws Error if the bytes are not a snapshot or do not match the digest; the current state then stays
    */
   receive(bytes: Fetched, stateDigest: Hash): Promise<{ readonly ledger: LedgerState } & StateDigests> {
-    return this.#turns.take(async () => {
+    return this.#turns(async () => {
       const { outer, ledger } = await fetchedSnapshot(bytes)
       return { ledger, ...(await this.#install(outer, ledger, stateDigest)) }
     })
@@ -109,7 +109,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
    * @throws VersionBroken if the step results in values that are not finite
    */
   apply(entry: ApplyEntry, ledger: LedgerState, payload: Uint8Array): Promise<StateDigests> {
-    return this.#turns.take(async () => {
+    return this.#turns(async () => {
       const { payload: hash, codec, fragment = 0, weight, learningRate, tuned, apart } = entry
       const { version } = ledger
       const inbox = this.#inbox

@@ -1,7 +1,7 @@
 // A replica's snapshots on disk, written one at a time.
 
+import pLimit from 'p-limit'
 import type { Version } from '../../base/ids.js'
-import { SerialQueue } from '../../base/serial-queue.js'
 import type { BulkContent } from '../../protocol/ports/mesh.js'
 import type { DurableSnapshots } from '../runtime/replica-duties.js'
 import { removeFenced } from '../store/fence.js'
@@ -9,13 +9,13 @@ import { openSnapshot, type StorableSnapshot, saveSnapshot } from '../store/snap
 import { listVersions } from '../store/versioned-files.js'
 
 export class SnapshotFiles implements DurableSnapshots<StorableSnapshot> {
-  readonly #turns = new SerialQueue()
+  readonly #turns = pLimit(1)
 
   constructor(private readonly folder: string) {}
 
   /** Resolves once the snapshot is durable. @throws StoreError */
   save(snapshot: StorableSnapshot): Promise<void> {
-    return this.#turns.take(() => saveSnapshot(this.folder, snapshot))
+    return this.#turns(() => saveSnapshot(this.folder, snapshot))
   }
 
   /**
@@ -24,7 +24,7 @@ export class SnapshotFiles implements DurableSnapshots<StorableSnapshot> {
    * @throws StoreError
    */
   open(version: Version): Promise<BulkContent | null> {
-    return this.#turns.take(() => openSnapshot(this.folder, version))
+    return this.#turns(() => openSnapshot(this.folder, version))
   }
 
   /**
@@ -34,7 +34,7 @@ export class SnapshotFiles implements DurableSnapshots<StorableSnapshot> {
    * @throws StoreError
    */
   replaceBy(snapshot: StorableSnapshot): Promise<void> {
-    return this.#turns.take(async () => {
+    return this.#turns(async () => {
       for (const { version, path } of await listVersions(this.folder))
         if (version > snapshot.ledger.version) await removeFenced(path)
       await saveSnapshot(this.folder, snapshot)
@@ -43,13 +43,13 @@ export class SnapshotFiles implements DurableSnapshots<StorableSnapshot> {
 
   /** Removes all snapshots. @throws StoreError */
   clear(): Promise<void> {
-    return this.#turns.take(async () => {
+    return this.#turns(async () => {
       for (const { path } of await listVersions(this.folder)) await removeFenced(path)
     })
   }
 
   /** Resolves once nothing is being written. */
   settled(): Promise<void> {
-    return this.#turns.settled()
+    return this.#turns(() => {})
   }
 }

@@ -1,4 +1,5 @@
 // Reports attempts to dial addresses: only those with a new outcome, and no more than a log can take.
+import { LRUCache } from 'lru-cache'
 import type { Report } from '../../protocol/core/reports.js'
 import type { Attempt } from '../../protocol/ports/paths.js'
 
@@ -9,7 +10,7 @@ const EVERY_MS = 10_000
 const MAX_ADDRESSES = 256
 
 export class DialReports {
-  readonly #last = new Map<string, string>()
+  readonly #last = new LRUCache<string, string>({ max: MAX_ADDRESSES })
   #room = MAX_BURST
   #sinceMs: number
 
@@ -24,10 +25,7 @@ export class DialReports {
     const { address, outcome, reason } = attempt
     const ending = `${outcome} ${reason}`
     if (this.#last.get(address) === ending || !this.#hasRoom()) return
-    // Moves the address to the end, because the oldest is evicted first.
-    this.#last.delete(address)
     this.#last.set(address, ending)
-    if (this.#last.size > MAX_ADDRESSES) this.#last.delete(this.#last.keys().next().value as string)
     this.report({ type: 'called', of: peer, ...attempt })
   }
 

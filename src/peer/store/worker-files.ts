@@ -3,8 +3,8 @@
 
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import pLimit from 'p-limit'
 import type { AssignmentId } from '../../base/ids.js'
-import { SerialQueue } from '../../base/serial-queue.js'
 import type { Vector, WritableVector } from '../../base/vectors.js'
 import type { FinishedRound, WorkerRecord, WorkerRecords } from '../../protocol/inner/worker-record.js'
 import type { InnerState, Trainer } from '../../protocol/ports/trainer.js'
@@ -25,7 +25,7 @@ export class WorkerFiles implements WorkerRecords {
   #residuals: VectorFiles | null = null
   #places = 0
   #isClosed = false
-  readonly #writes = new SerialQueue()
+  readonly #writes = pLimit(1)
 
   /** @param now in ms */
   constructor(
@@ -98,13 +98,13 @@ export class WorkerFiles implements WorkerRecords {
   /** An aborted round may still be writing, which must not go on once the peer has unlocked its folder. */
   async close(): Promise<void> {
     this.#isClosed = true
-    await this.#writes.settled()
+    await this.#writes(() => {})
     this.#residuals?.close()
   }
 
   async #write<Result>(write: () => Promise<Result>): Promise<Result> {
     if (this.#isClosed) throw new Error('the peer has stopped')
-    return this.#writes.take(write)
+    return this.#writes(write)
   }
 
   get #innerPath(): string {

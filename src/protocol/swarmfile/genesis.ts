@@ -162,7 +162,10 @@ const genesisSchema = z.strictObject({
       offer: z.strictObject({ id: z.hex().length(16), firstStage: z.int().min(2) }).optional(),
       /** Members serve the dataset before they have the ledger, so they need to know whom to refuse. */
       revoked: z.array(z.string().transform((text) => text as PeerId)).optional(),
-      signature: z.hex().describe("The founder's, over the rest of the genesis."),
+      signature: z
+        .string()
+        .regex(/^([0-9a-f]{2})*$/i)
+        .describe("The founder's, over the rest of the genesis."),
     })
     .optional(),
   founder: z.string().transform((text) => text as PeerId),

@@ -1,5 +1,6 @@
 // A ticket: one line of text that lets a peer join a run from elsewhere.
 
+import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js'
 import * as z from 'zod'
 import { crc32 } from '../../base/crc.js'
 import type { RunId } from '../../base/ids.js'
@@ -49,7 +50,7 @@ export const isTicket = (text: string): boolean => text.replace(IGNORED, '').sta
 export function writeTicket({ run, name, addresses, invitation }: Ticket): string {
   const host = commonHost(addresses)
   const packed = packedSchema.parse([
-    bytesOfHex(run),
+    hexToBytes(run),
     name,
     host === null ? null : fromBase58(host),
     host === null ? addresses : addresses.map((address) => address.replace(PEER_PART, '$1')),
@@ -104,7 +105,7 @@ export function readTicket(text: string): Ticket {
 
 function unpacked([run, name, host, addresses, invitation]: z.infer<typeof packedSchema>): Ticket {
   return {
-    run: hexOf(run) as RunId,
+    run: bytesToHex(run) as RunId,
     name,
     addresses: host === null ? addresses : addresses.map((address) => `${address}/p2p/${toBase58(host)}`),
     invitation:
@@ -126,11 +127,6 @@ function commonHost(addresses: readonly string[]): string | null {
   const same = hosts.size === 1 && host !== null && toBase58(fromBase58(host) ?? new Uint8Array()) === host
   return same ? host : null
 }
-
-const bytesOfHex = (hex: string): Uint8Array =>
-  Uint8Array.from(hex.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16))
-const hexOf = (bytes: Uint8Array): string =>
-  Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')
 
 const damaged = (how: string): UserError =>
   new UserError(

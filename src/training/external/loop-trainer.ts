@@ -1,7 +1,7 @@
 // A user's own training loop as a trainer. Model, data, optimizer and learning rates are the loop's.
 import { setTimeout as pause } from 'node:timers/promises'
+import pLimit from 'p-limit'
 import { hash32, stream } from '../../base/random.js'
-import { SerialQueue } from '../../base/serial-queue.js'
 import { mean, sum } from '../../base/statistics.js'
 import { StepsAhead } from '../../base/steps-ahead.js'
 import { UserError } from '../../base/user-error.js'
@@ -44,7 +44,7 @@ export class LoopTrainer implements Trainer {
   #end: () => void = () => {}
   #fail: (error: unknown) => void = () => {}
   /** The program has one model, so calls that use it are serialized. */
-  readonly #turns = new SerialQueue()
+  readonly #turns = pLimit(1)
   readonly #pace: Pace
   #round = new AbortController()
   #failures = 0
@@ -142,7 +142,7 @@ export class LoopTrainer implements Trainer {
         throw error
       }
     }
-    return whileKept(theta, () => this.#turns.take(attempt))
+    return whileKept(theta, () => this.#turns(attempt))
   }
 
   #failed(error: Error): void {

@@ -2,7 +2,7 @@
 // the rounds are driven from the main thread.
 
 import { setTimeout as pause } from 'node:timers/promises'
-import { SerialQueue } from '../../base/serial-queue.js'
+import pLimit from 'p-limit'
 import type { TokenArray } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import { type Vector, whileKept } from '../../base/vectors.js'
@@ -77,13 +77,12 @@ export async function transformersTrainer(
     () => program.isClosed,
   )
 
-  const turns = new SerialQueue()
-  const inTurn = <Result>(theta: Vector, work: () => Promise<Result>) =>
-    whileKept(theta, () => turns.take(work))
+  const turns = pLimit(1)
+  const inTurn = <Result>(theta: Vector, work: () => Promise<Result>) => whileKept(theta, () => turns(work))
   return {
     info: infoOf(first, model),
     initial: () => torch.fetch({ do: 'write' }, new Float32Array(model.layout.size)).catch(explained),
-    calibrate: () => turns.take(() => local.calibrate()),
+    calibrate: () => turns(() => local.calibrate()),
     train: async (round, onStep) => {
       running = new AbortController()
       const { signal } = running
@@ -96,10 +95,10 @@ export async function transformersTrainer(
     },
     abort: () => running.abort(),
     releaseGpu: async () => {
-      if (turns.isIdle) await turns.take(() => local.releaseGpu())
+      if (turns.activeCount === 0) await turns(() => local.releaseGpu())
     },
-    restore: (inner) => turns.take(() => local.restore(inner)),
-    inner: () => turns.take(async () => local.inner),
+    restore: (inner) => turns(() => local.restore(inner)),
+    inner: () => turns(async () => local.inner),
     evaluate: (theta, batches, onShare) => inTurn(theta, () => local.evaluate(theta, batches, onShare)),
     predict: (theta, texts) => inTurn(theta, () => local.predict(theta, texts)),
     generate: (theta, request, onToken) =>

@@ -1,5 +1,6 @@
 // Formats numbers, times and texts for people, in the same way everywhere.
 import { stripVTControlCharacters } from 'node:util'
+import stringWidth from 'string-width'
 
 export * from './numbers.js'
 
@@ -18,13 +19,15 @@ export const withoutControls = (json: string): string =>
   json.replace(/[\u007f-\u009f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`)
 
 /** The width of a text on a terminal, in columns, without colour codes. */
-export const width = (text: string): number => [...stripVTControlCharacters(text)].length
+export const width = (text: string): number => stringWidth(text)
 
 /** Cuts plain text to `columns`, with an ellipsis if anything is missing. */
 export function cut(text: string, columns: number): string {
-  const characters = [...text]
-  if (characters.length <= columns) return text
-  return columns < 1 ? '' : `${characters.slice(0, columns - 1).join('')}…`
+  if (width(text) <= columns) return text
+  if (columns < 1) return ''
+  const kept = [...text].slice(0, columns - 1)
+  while (width(kept.join('')) >= columns) kept.pop()
+  return `${kept.join('')}…`
 }
 
 /** Breaks a line at spaces, and inside a word only if that is longer than a line. */

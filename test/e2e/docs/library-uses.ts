@@ -46,11 +46,12 @@ export const libraryUses = {
       'msgpackr',
       'multicast-dns',
     ],
+    ...['canonicalize', 'lru-cache', 'p-limit'],
     ...['https-proxy-agent', 'multiformats', 'pino', 'reflect-metadata', 'uint8arraylist', 'wabt', 'ws'],
   ],
   'is found by its key in a private DHT': ['@libp2p/interface', '@libp2p/utils', 'hyperdht', 'race-signal'],
   'shows a run for browsers in a terminal, as a QR code, as metrics and as plots': [
     ...['@libp2p/webrtc', '@noble/curves', '@noble/hashes', '@resvg/resvg-js', 'asciichart', 'log-update'],
-    ...['node-datachannel', 'picocolors', 'prom-client', 'uqr', 'vega', 'vega-lite'],
+    ...['node-datachannel', 'picocolors', 'prom-client', 'string-width', 'uqr', 'vega', 'vega-lite'],
   ],
 } as const

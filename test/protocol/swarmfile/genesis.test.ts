@@ -51,9 +51,17 @@ describe('Canonical JSON', () => {
     assert.equal(canonicalJson({ b: [1, { d: null, c: 'x' }], a: undefined }), '{"b":[1,{"c":"x","d":null}]}')
   })
 
-  it('rejects values that JSON would silently change', () => {
-    assert.throws(() => canonicalJson({ a: Number.NaN }), TypeError)
-    assert.throws(() => canonicalJson([undefined]), TypeError)
+  // Run ids depend on this, and canonicalize refuses half a surrogate pair from its version 4 on.
+  it('sorts keys by code units, and writes negative zero and half a surrogate pair as JSON does', () => {
+    assert.equal(
+      canonicalJson({ '\uff41': 1e21, '😀': '\ud83d', 9: -0, 10: 1e-7 }),
+      '{"10":1e-7,"9":0,"😀":"\\ud83d","\uff41":1e+21}',
+    )
+  })
+
+  it('rejects numbers that JSON would silently change', () => {
+    assert.throws(() => canonicalJson({ a: Number.NaN }), /NaN/)
+    assert.throws(() => canonicalJson([Number.POSITIVE_INFINITY]), /Infinity/)
   })
 })
 

@@ -41,4 +41,12 @@ describe('Formats', () => {
     assert.equal(width('\u001b[1mgänse\u001b[22m'), 5)
     assert.deepEqual([cut('goose', 5), cut('goose', 4), cut('goose', 0)], ['goose', 'goo…', ''])
   })
+
+  it('count two columns for a Chinese character, and none for an accent', () => {
+    assert.deepEqual([width('大雁'), width('ga\u0308nse')], [4, 5])
+    assert.deepEqual(
+      [cut('大雁南飞', 8), cut('大雁南飞', 7), cut('大雁南飞', 6)],
+      ['大雁南飞', '大雁南…', '大雁…'],
+    )
+  })
 })

@@ -1,7 +1,7 @@
 // Replaces node:crypto with synchronous hashes. The browser's own are asynchronous.
 
 import { sha256 } from '@noble/hashes/sha2.js'
-import { toHex } from '../../../base/hex.js'
+import { bytesToHex } from '@noble/hashes/utils.js'
 
 type Data = string | ArrayBufferView | ArrayBuffer
 
@@ -14,7 +14,7 @@ function bytesOf(data: Data): Uint8Array {
 /** Hashes data like Node's function. Only SHA-256 is needed. */
 export const hash = (_: string, data: Data, encoding?: string): string | Uint8Array => {
   const digest = sha256(bytesOf(data))
-  return encoding === 'hex' ? toHex(digest) : digest
+  return encoding === 'hex' ? bytesToHex(digest) : digest
 }
 
 export function createHash(_: string) {
@@ -26,7 +26,7 @@ export function createHash(_: string) {
     },
     digest(encoding?: string): string | Uint8Array {
       const digest = state.digest()
-      return encoding === 'hex' ? toHex(digest) : digest
+      return encoding === 'hex' ? bytesToHex(digest) : digest
     },
   }
   return hasher
@@ -34,4 +34,4 @@ export function createHash(_: string) {
 
 export const randomBytes = (count: number): Uint8Array => crypto.getRandomValues(new Uint8Array(count))
 /** Makes a random id, also on pages loaded over http, where browsers lack their own function for this. */
-export const randomUUID = (): string => toHex(randomBytes(16))
+export const randomUUID = (): string => bytesToHex(randomBytes(16))

@@ -1,7 +1,8 @@
 // Requests to skein's trainer in Python, which python/skein/trainer/server.py answers.
+
+import pLimit from 'p-limit'
 import * as z from 'zod'
 import { readInto } from '../../../base/node/file-vector.js'
-import { SerialQueue } from '../../../base/serial-queue.js'
 import type { Vector } from '../../../base/vectors.js'
 import { RoundAborted } from '../../../protocol/ports/trainer.js'
 import type { TrainerProgram } from '../../external/program.js'
@@ -25,7 +26,7 @@ const replySchema = z.looseObject({ outOfMemory: z.boolean().optional() })
 
 /** Requests are answered in order. They fail with plain errors, after which a trainer tries to recover. */
 export class TorchProcess {
-  readonly #turns = new SerialQueue()
+  readonly #turns = pLimit(1)
 
   constructor(readonly program: TrainerProgram) {}
 
@@ -35,7 +36,7 @@ export class TorchProcess {
 
   /** @param vector passes in a file, and must not change until the answer */
   ask<Reply = unknown>(request: object, vector?: Vector): Promise<Reply> {
-    return this.#turns.take(async () => {
+    return this.#turns(async () => {
       if (vector !== undefined) await this.program.store('other', vector)
       return this.#exchange({ ...request, ...(vector && { file: this.program.pathOf('other') }) })
     })
@@ -43,7 +44,7 @@ export class TorchProcess {
 
   /** For a request whose answer is a vector, which fills `into`. */
   fetch(request: object, into: Float32Array): Promise<Float32Array> {
-    return this.#turns.take(async () => {
+    return this.#turns(async () => {
       const file = this.program.pathOf('other')
       await this.program.reserve('other', into.length)
       await this.#exchange({ ...request, file })
