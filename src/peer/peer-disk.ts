@@ -1,9 +1,9 @@
 // Everything that a peer stores on disk, opened and closed together.
 
-import { mkdir, readFile, rename, rm, rmdir, stat } from 'node:fs/promises'
+import { mkdir, readFile, rm, rmdir, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { type PeerId, peerId } from '../base/ids.js'
-import { retryIfLocked } from '../base/node/retry-if-locked.js'
+import { moveFile } from '../base/node/write-aside.js'
 import type { UserError } from '../base/user-error.js'
 import { apartPath } from './checkpoints/checkpoints.js'
 import { DurableLog, entryCodec } from './durable-log.js'
@@ -126,7 +126,7 @@ export class PeerDisk {
       if (!(await exists(path))) continue
       folder ??= await this.#newFolder()
       const aside = join(folder, path.slice(dirname(path).length + 1))
-      await retryIfLocked(() => rename(path, aside))
+      await moveFile(path, aside)
     }
     return folder
   }

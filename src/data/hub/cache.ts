@@ -1,10 +1,9 @@
 // Stores downloads on disk atomically, even if two processes fetch the same file.
-import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { link, mkdir, realpath, rename, rm, writeFile } from 'node:fs/promises'
+import { link, mkdir, realpath, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { privateFolder } from '../../base/node/owner-only.js'
-import { retryIfLocked } from '../../base/node/retry-if-locked.js'
+import { writeAside } from '../../base/node/write-aside.js'
 import { UserError } from '../../base/user-error.js'
 
 /** @throws UserError if it cannot be stored */
@@ -12,13 +11,10 @@ export async function writeToCache(
   path: string,
   content: string | Uint8Array | AsyncIterable<Uint8Array>,
 ): Promise<void> {
-  const partial = `${path}.${randomUUID()}`
   try {
     await mkdir(dirname(path), { recursive: true, mode: privateFolder })
-    await writeFile(partial, content)
-    await retryIfLocked(() => rename(partial, path))
+    await writeAside(path, (temporary, publish) => writeFile(temporary, content).then(() => publish()))
   } catch (cause) {
-    await rm(partial, { force: true }).catch(() => {})
     // Errors of the download itself are passed on.
     if (cause instanceof UserError) throw cause
     throw new UserError(

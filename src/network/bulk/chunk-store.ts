@@ -1,12 +1,12 @@
 // Stores the chunks of a download: in memory, in a file, or both, so that a restarted peer can resume. The
 // file contains no index; its chunks are found again by their hashes.
 
-import { type FileHandle, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
+import { type FileHandle, mkdir, open, readdir, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import type { Hash } from '../../base/ids.js'
-import { retryIfLocked } from '../../base/node/retry-if-locked.js'
 import { sha256 } from '../../base/node/sha256.js'
+import { moveFile } from '../../base/node/write-aside.js'
 import type { BulkContent, FetchedFile } from '../../protocol/ports/mesh.js'
 import { messageOf } from '../errors.js'
 import type { ChunkMemory } from './chunk-buffers.js'
@@ -147,7 +147,7 @@ export class FileStore implements ChunkStore {
   async finish(): Promise<void> {
     await this.handle.truncate(this.list.bytes)
     await this.handle.sync()
-    await retryIfLocked(() => rename(this.path + PART, this.path))
+    await moveFile(this.path + PART, this.path)
   }
 
   /** Deletes the file, because the content is stored elsewhere. */

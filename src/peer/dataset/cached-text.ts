@@ -1,11 +1,12 @@
 // Reads and tokenizes a large text just once per machine. The tokens stay in a file beside the runs, which
 // all peers read, and another run on the same text can start at once.
 
-import { readdir, readFile, rename, rm, stat, utimes } from 'node:fs/promises'
+import { readdir, readFile, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import { contentName, nameOfFile } from '../../base/node/content-name.js'
 import { closeToOthers } from '../../base/node/owner-only.js'
 import { TokenWriter } from '../../base/node/token-file.js'
+import { moveFile } from '../../base/node/write-aside.js'
 import { bytesOfToken, hasWideTokens } from '../../base/tokens.js'
 import { type Corpus, readCorpus } from '../../data/corpus.js'
 import type { CorpusListener, CorpusSource } from '../../data/corpus-source.js'
@@ -158,7 +159,7 @@ async function make(
     const content = await nameOfFile(part)
     const look = summarize(corpus, tokenizer, split, source)
     const path = fileOf(folder, content)
-    await rename(part, path)
+    await moveFile(part, path)
     const known: Noted = {
       content,
       look,

@@ -1,11 +1,10 @@
 // The file with the frozen weights under a run's adapters. A machine keeps it once, in its cache, named by its content.
 
-import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ContentHasher } from '../../base/node/content-name.js'
 import { skeinCache } from '../../base/node/user-cache.js'
+import { writeAside } from '../../base/node/write-aside.js'
 import type { BaseBits } from '../../protocol/swarmfile/adapter-schema.js'
 import type { FrozenBase } from '../../protocol/swarmfile/base-model.js'
 import type { LazyTensor } from '../../protocol/vectors/layout.js'
@@ -65,17 +64,16 @@ export async function writeBase(
   }
   await ensureFolder(basesFolder())
   await sweepTemporary(basesFolder())
-  const unnamed = join(basesFolder(), randomUUID())
-  await writeFileAtomically(unnamed, pieces())
-  const frozen = { content: hasher.name(), bytes }
-  const path = cachedBase(frozen)
-  // Other peers may have the old file in memory, where a new one would be a second copy.
-  if (existsSync(path) && (await findBase(frozen)) !== null) await rm(unnamed)
-  else {
-    await rename(unnamed, path)
+  return writeAside(join(basesFolder(), 'base'), async (unnamed, publish) => {
+    await writeFileAtomically(unnamed, pieces())
+    const frozen = { content: hasher.name(), bytes }
+    const path = cachedBase(frozen)
+    // Other peers may have the old file in memory, where a new one would be a second copy.
+    if (existsSync(path) && (await findBase(frozen)) !== null) return frozen
+    await publish(path)
     await markIntact(path, frozen)
-  }
-  return frozen
+    return frozen
+  })
 }
 
 async function* encoded(

@@ -1,7 +1,8 @@
 // Writes small files that other programs may read at any time, and whose latest content a crash may undo.
 import { renameSync, writeFileSync } from 'node:fs'
-import { rename, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { privateFile } from '../../base/node/owner-only.js'
+import { moveFile } from '../../base/node/write-aside.js'
 
 /** Replaces a file atomically, but without waiting for the disk. If this fails, the old content stays. */
 export function replaceFile(path: string, text: string): void {
@@ -48,7 +49,7 @@ export class ReplacedFile {
     while (this.#pending !== null) {
       const text = this.#pending
       await writeFile(aside, text, { mode: privateFile })
-        .then(() => rename(aside, this.path))
+        .then(() => moveFile(aside, this.path))
         .catch(() => {})
       if (this.#pending === text) this.#pending = null
     }

@@ -1,11 +1,11 @@
 // Atomic file writes: write to a temporary file, fsync it, rename it into place, then fsync the folder.
 
-import { type FileHandle, link, open, readdir, rename, rm, stat } from 'node:fs/promises'
+import { type FileHandle, link, open, readdir, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { privateFile } from '../../base/node/owner-only.js'
 import { isRunning, pidScope } from '../../base/node/process-identity.js'
-import { retryIfLocked } from '../../base/node/retry-if-locked.js'
-import { temporaryName, type Writer, writerOf } from '../../base/node/temporary-names.js'
+import { type Writer, writerOf } from '../../base/node/temporary-names.js'
+import { isWrittenHere, writeAside } from '../../base/node/write-aside.js'
 import { checkFence } from './fence.js'
 import { errorCode, storeError } from './store-error.js'
 
@@ -19,10 +19,6 @@ const abandonedMs = 15 * 60_000
 
 type Pieces = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 
-let named = 0
-/** Temporary files that this process is writing. */
-const beingWritten = new Set<string>()
-
 /**
  * Creates a file or replaces its content with the given pieces, in order. Once the promise resolves the file
  * is durable; if it rejects, the old content, if any, is untouched.
@@ -30,7 +26,7 @@ const beingWritten = new Set<string>()
  * @throws StoreError
  */
 export async function writeFileAtomically(path: string, pieces: Pieces, mode = privateFile): Promise<void> {
-  await writeAside(path, pieces, mode, (temporary) => retryIfLocked(() => rename(temporary, path)))
+  await writeDurably(path, pieces, mode)
 }
 
 /**
@@ -40,27 +36,24 @@ export async function writeFileAtomically(path: string, pieces: Pieces, mode = p
  */
 export async function createFileOnce(path: string, bytes: Uint8Array): Promise<boolean> {
   let created = true
-  await writeAside(path, [bytes], privateFile, async (temporary) => {
+  await writeDurably(path, [bytes], privateFile, async (temporary) => {
     try {
       await link(temporary, path)
     } catch (error) {
       if (errorCode(error) !== 'EEXIST') throw error
       created = false
     }
-    await retryIfLocked(() => rm(temporary))
   })
   return created
 }
 
-async function writeAside(
+const writeDurably = (
   path: string,
   pieces: Pieces,
   mode: number,
-  publish: (temporary: string) => Promise<void>,
-): Promise<void> {
-  const temporary = temporaryPath(path)
-  beingWritten.add(temporary)
-  try {
+  place?: (temporary: string) => Promise<void>,
+): Promise<void> =>
+  writeAside(path, async (temporary, publish) => {
     const handle = await open(temporary, 'wx', mode)
     try {
       await writeSparse(handle, pieces)
@@ -69,16 +62,11 @@ async function writeAside(
       await handle.close()
     }
     await checkFence(path)
-    await publish(temporary)
+    await (place?.(temporary) ?? publish())
     await syncFolder(dirname(path))
-  } catch (error) {
-    // On a full disk even this may fail; the next start then removes the temporary file.
-    await rm(temporary, { force: true }).catch(() => {})
+  }).catch((error) => {
     throw storeError('write', path, error)
-  } finally {
-    beingWritten.delete(temporary)
-  }
-}
+  })
 
 /** Leaves holes for large pieces of zeros, such as an outer optimizer's empty buffer, which then take no room. */
 async function writeSparse(handle: FileHandle, pieces: Pieces): Promise<void> {
@@ -96,12 +84,6 @@ async function writeSparse(handle: FileHandle, pieces: Pieces): Promise<void> {
 /** Each byte equals the next, which is much faster to compare than to loop over. */
 export const isZeros = (bytes: Uint8Array): boolean =>
   bytes[0] === 0 && Buffer.compare(bytes.subarray(1), bytes.subarray(0, -1)) === 0
-
-/** A name beside `path` that no other writer uses and that `sweepTemporary` recognises. */
-export function temporaryPath(path: string): string {
-  named += 1
-  return temporaryName(path, named)
-}
 
 /** Writes all bytes, at the handle's current position or starting at `position`. */
 export async function writeAll(handle: FileHandle, bytes: Uint8Array, position?: number): Promise<void> {
@@ -151,7 +133,7 @@ export async function sweepTemporary(folder: string, prefix = ''): Promise<void>
 
 async function isBeingWritten(path: string, { scope, pid }: Writer): Promise<boolean> {
   // An earlier process may have had this one's pid, so this process checks its own list of files.
-  if (scope === pidScope()) return pid === process.pid ? beingWritten.has(path) : isRunning(pid)
+  if (scope === pidScope()) return pid === process.pid ? isWrittenHere(path) : isRunning(pid)
   const found = await stat(path).catch(() => null)
   return found === null || Date.now() - found.mtimeMs < abandonedMs
 }

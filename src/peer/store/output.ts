@@ -2,13 +2,14 @@
 // that the command can later replace its own unchanged files, and no others.
 
 import { existsSync } from 'node:fs'
-import { chmod, lstat, mkdir, readdir, readFile, rename, rm, rmdir, stat } from 'node:fs/promises'
+import { chmod, lstat, mkdir, readdir, readFile, rm, rmdir, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import * as z from 'zod'
 import { nameOfFile } from '../../base/node/content-name.js'
 import { retryIfLocked } from '../../base/node/retry-if-locked.js'
+import { moveFile, temporaryPath } from '../../base/node/write-aside.js'
 import { UserError } from '../../base/user-error.js'
-import { sweepTemporary, temporaryPath, usualMode, writeFileAtomically } from './atomic.js'
+import { sweepTemporary, usualMode, writeFileAtomically } from './atomic.js'
 import { storeError } from './store-error.js'
 import { namesIn } from './versioned-files.js'
 
@@ -104,7 +105,7 @@ export async function writeOutput<Result>(
       await mkdir(dirname(join(folder, file)), { recursive: true })
       // Some file systems have no modes.
       await chmod(join(draft, file), mode).catch(() => {})
-      await retryIfLocked(() => rename(join(draft, file), join(folder, file)))
+      await moveFile(join(draft, file), join(folder, file))
     }
     return result
   } finally {

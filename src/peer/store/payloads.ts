@@ -1,10 +1,10 @@
 // Stores payloads of contributions by hash. A ledger entry may refer to one only after `put` has resolved.
 
-import { access, open, readdir, rename } from 'node:fs/promises'
+import { access, open, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Hash } from '../../base/ids.js'
 import { ContentHasher } from '../../base/node/content-name.js'
-import { retryIfLocked } from '../../base/node/retry-if-locked.js'
+import { moveFile } from '../../base/node/write-aside.js'
 import { sweepTemporary, writeFileAtomically } from './atomic.js'
 import { removeFenced } from './fence.js'
 import { errorCode, storeError } from './store-error.js'
@@ -60,7 +60,7 @@ export class PayloadStore {
     const file = await readHashed(path)
     if (file === null || file.hash === hash) return file?.bytes ?? null
     try {
-      await retryIfLocked(() => rename(path, damagedPath(path)))
+      await moveFile(path, damagedPath(path))
     } catch (error) {
       throw storeError('set aside', path, error)
     }

@@ -4,13 +4,9 @@ import { spawnSync } from 'node:child_process'
 import { readdir, readFile, stat, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pidScope } from '../../../src/base/node/process-identity.js'
+import { temporaryPath } from '../../../src/base/node/write-aside.js'
 import { UserError } from '../../../src/base/user-error.js'
-import {
-  createFileOnce,
-  sweepTemporary,
-  temporaryPath,
-  writeFileAtomically,
-} from '../../../src/peer/store/atomic.js'
+import { createFileOnce, sweepTemporary, writeFileAtomically } from '../../../src/peer/store/atomic.js'
 import { StoreError, storeError } from '../../../src/peer/store/store-error.js'
 import { failure, withFolder, withHandleMethod, withSmallDisk } from './folders.js'
 

@@ -2,13 +2,13 @@
 // It is next to the base, because ONNX Runtime reads all files of a graph from one folder.
 import { createHash, randomInt } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { open, readdir, rename, rm, stat, statfs, writeFile } from 'node:fs/promises'
+import { open, readdir, rm, stat, statfs, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { gigabytes } from '../../../base/gigabytes.js'
 import { isRunning, pidScope } from '../../../base/node/process-identity.js'
-import { retryIfLocked } from '../../../base/node/retry-if-locked.js'
-import { temporaryName, writerOf } from '../../../base/node/temporary-names.js'
+import { writerOf } from '../../../base/node/temporary-names.js'
+import { writeAside } from '../../../base/node/write-aside.js'
 import type { Int8Range } from '../../../protocol/inner/packed-row.js'
 import type { Base, Int8File, Model } from '../../model/model.js'
 import { convert } from './conversion.js'
@@ -49,11 +49,9 @@ export async function ensureWritten(model: Model, file: Int8File, threads: numbe
 }
 
 /** @returns false if another peer has begun at the same time */
-async function tryToWrite(model: Model, file: Int8File, threads: number): Promise<boolean> {
-  // Threads share their pid, so a counter would not keep them apart.
-  const temporary = temporaryName(file.path, randomInt(2 ** 32))
-  await writeFile(temporary, '', { flag: 'wx' })
-  try {
+const tryToWrite = (model: Model, file: Int8File, threads: number): Promise<boolean> =>
+  writeAside(file.path, async (temporary, publish) => {
+    await writeFile(temporary, '', { flag: 'wx' })
     if ((await sweep(file)).some((other) => other !== basename(temporary)) || (await isWritten(file)))
       return false
     const folder = dirname(file.path)
@@ -64,12 +62,9 @@ async function tryToWrite(model: Model, file: Int8File, threads: number): Promis
     const handle = await open(temporary, 'r+')
     await handle.sync().finally(() => handle.close())
     // Other peers may have mapped a file by now, and a new one would be a second copy in memory.
-    if (!(await isWritten(file))) await retryIfLocked(() => rename(temporary, file.path))
+    if (!(await isWritten(file))) await publish()
     return true
-  } finally {
-    await rm(temporary, { force: true })
-  }
-}
+  })
 
 /**
  * Removes int8 files whose base was deleted, and what killed writers of this one have left.
