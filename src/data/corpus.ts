@@ -1,5 +1,8 @@
 // Reads the corpus that a run trains on, from wherever its configuration says.
 
+import { readFileSync } from 'node:fs'
+import { gunzipSync } from 'node:zlib'
+import { packageRoot } from '../base/node/package-root.js'
 import type { DataLayout } from '../protocol/swarmfile/data-layout.js'
 import type { DataConfig } from '../protocol/swarmfile/data-schema.js'
 import {
@@ -15,7 +18,6 @@ import { isDocument } from './documents/read.js'
 import { isCompressed } from './formats/bytes.js'
 import { usualColumn } from './formats/columns.js'
 import { withoutText } from './formats/documents.js'
-import { stories, storiesSeed } from './stories.js'
 import { type CollectedText, maxBytesInMemory, TextBuilder } from './text-builder.js'
 import type { Tokenizer } from './tokenizer.js'
 
@@ -123,13 +125,14 @@ export async function openTestText(
   }
 }
 
-/** @param seed must be the same on every peer of a run */
-export function builtinCorpus(seed = storiesSeed): Corpus {
+/** Short stories that a small grammar wrote for skein, each followed by an empty line. Stored runs pin their bytes. */
+export function builtinCorpus(): Corpus {
   const source = 'the built-in corpus'
   const builder = new TextBuilder()
-  for (const story of stories(seed)) {
+  const stories = gunzipSync(readFileSync(new URL('peers/data/stories.txt.gz', packageRoot)))
+  for (const story of stories.toString().split(/(?<=\n\n)/)) {
     builder.startDocument()
-    builder.append(Buffer.from(`${story}\n`))
+    builder.append(Buffer.from(story))
   }
   return { ...builder.finish(), heldOut: null, source, revision: null, found: new CorpusStats() }
 }

@@ -48,7 +48,7 @@ export class DatasetNotices {
   }
 }
 
-/** The built-in stories are generated, so no `text` record describes them. */
+/** No `text` record describes the built-in stories. */
 function builtinLines(record: RunRecord): readonly string[] {
   if (record.type !== 'run-started' || !record.trainTokens) return []
   const { data, model } = (record.config ?? {}) as Partial<RunConfig>

@@ -83,7 +83,7 @@ export class SshBed {
       // Some builds of Node load shared libraries from beside their folder.
       `mount --mkdir --bind ${quoted(join(process.execPath, '../../lib'))} ${join(nodeFolder, '../lib')}`,
       `cd ${quoted(fileURLToPath(packageRoot))}; mkdir ${skeinFolder}; cp package.json ${skeinFolder}`,
-      `for part in dist node_modules; do mount --mkdir --bind $part ${skeinFolder}/$part; done`,
+      `for part in dist node_modules peers; do mount --mkdir --bind $part ${skeinFolder}/$part; done`,
       `ln -s dist/bin/main.js ${skeinFolder}/skein`,
       'for node in /usr/bin/node /usr/local/bin/node; do [ ! -e $node ] || mount --bind /dev/null $node; done',
       'mount -t tmpfs none /etc/profile.d',
