@@ -5,7 +5,7 @@
 // later, its old log is deleted before its peer starts.
 
 import { UserError } from '../../base/user-error.js'
-import { readRecords } from '../../lab/faults/event-file.js'
+import { readRecords } from '../../peer/history/event-file.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import { recordsOf } from '../../protocol/records.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'

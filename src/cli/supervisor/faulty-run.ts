@@ -1,11 +1,11 @@
 // A run whose peers are killed, paused and cut off on purpose, with a verdict on the promises of the protocol.
 
-import { addRecord, readRecords } from '../../lab/faults/event-file.js'
 import { freePorts } from '../../lab/faults/ports.js'
 import { FaultyNetwork } from '../../lab/faults/proxy.js'
 import { FaultRunner } from '../../lab/faults/runner.js'
 import { cutsIn, type Fault } from '../../lab/faults/schedule.js'
 import { hasPassed, judge, type Verdict } from '../../lab/faults/verdict.js'
+import { addRecord, readRecords } from '../../peer/history/event-file.js'
 import type { PeerOptions } from '../../peer/options/peer-options.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import type { EventRecord } from '../../protocol/core/reports.js'

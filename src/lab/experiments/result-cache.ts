@@ -3,10 +3,10 @@ import { existsSync } from 'node:fs'
 import { cp, readdir, readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Hash } from '../../base/ids.js'
+import { readRecords } from '../../peer/history/event-file.js'
 import { writeFileAtomically } from '../../peer/store/atomic.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import type { RunRecord } from '../../protocol/records.js'
-import { readRecords } from '../faults/event-file.js'
 
 const fingerprintIn = (folder: string): string => join(folder, 'course')
 

@@ -1,13 +1,13 @@
 // All records of a run folder: the events of its own peers, and the history of the whole run.
 
 import { setImmediate } from 'node:timers/promises'
+import { readRecords } from '../../peer/history/event-file.js'
 import { sessionsIn } from '../../peer/history/history-files.js'
 import { HistoryReader } from '../../peer/history/history-reader.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { type RunRecord, recordsOf, timeOf } from '../../protocol/records.js'
 import { belongsInHistory } from '../../protocol/wire/history.js'
-import { readRecords } from '../faults/event-file.js'
 import { withoutClockSkew } from './clock-skew.js'
 
 export async function recordsOfRun(folder: string): Promise<readonly RunRecord[]> {

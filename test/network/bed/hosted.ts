@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { readRecords } from '../../../src/lab/faults/event-file.js'
+import { readRecords } from '../../../src/peer/history/event-file.js'
 import { type RecordOf, type RunRecord, recordsOf, roundsIn } from '../../../src/protocol/records.js'
 import type { Ended, Running } from '../../cli/processes.js'
 import type { Host } from './bed.js'

@@ -2,8 +2,8 @@
 import { createReadStream, existsSync } from 'node:fs'
 import { appendFile } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
-import { completeRecord } from '../../peer/upgrade/records.js'
 import type { FaultRecord, RecoveredRecord, RunRecord } from '../../protocol/records.js'
+import { completeRecord } from '../upgrade/records.js'
 
 /**
  * Reads all records; empty if there is no file. Skips lines that a crash cut short.
