@@ -4,6 +4,7 @@ import { createReadStream, existsSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { HistoryReader } from '../../peer/history/history-reader.js'
 import { runPaths } from '../../peer/store/run-paths.js'
+import { isOfClusterSwarm } from '../../peer/upgrade/records.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { afterRecord, beforeResuming } from '../../views/state/fold.js'
 import type { SwarmState } from '../../views/state/swarm-state.js'
@@ -63,10 +64,10 @@ export async function ageMs(folder: string): Promise<number> {
   return 0
 }
 
-/** Parses a line of the event log; null if a crash cut it short. */
+/** Parses a line of the event log; null if a crash cut it short, or if it is to be ignored. */
 function parsed(line: string): EventRecord | null {
   try {
-    return JSON.parse(line) as EventRecord
+    return isOfClusterSwarm(line) ? null : (JSON.parse(line) as EventRecord)
   } catch {
     return null
   }

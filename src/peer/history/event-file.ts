@@ -3,7 +3,7 @@ import { createReadStream, existsSync } from 'node:fs'
 import { appendFile } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
 import type { FaultRecord, RecoveredRecord, RunRecord } from '../../protocol/records.js'
-import { completeRecord } from '../upgrade/records.js'
+import { completeRecord, isOfClusterSwarm } from '../upgrade/records.js'
 
 /**
  * Reads all records; empty if there is no file. Skips lines that a crash cut short.
@@ -15,7 +15,7 @@ export async function readRecords(path: string): Promise<RunRecord[]> {
   if (!existsSync(path)) return records
   for await (const line of createInterface({ input: createReadStream(path) })) {
     try {
-      records.push(completeRecord(JSON.parse(line)))
+      if (!isOfClusterSwarm(line)) records.push(completeRecord(JSON.parse(line)))
     } catch {
       // Cut short by a crash.
     }

@@ -3,6 +3,7 @@
 import { closeSync, openSync, readSync, statSync } from 'node:fs'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { historyRecordOf } from '../../protocol/wire/history.js'
+import { isOfClusterSwarm } from '../upgrade/records.js'
 import { sessionPath, sessionsIn } from './history-files.js'
 
 /** Parsing more at once would delay the heartbeats of a peer in this process. A longer line is skipped. */
@@ -33,6 +34,7 @@ export class HistoryReader {
       yield text
         .trimEnd()
         .split('\n')
+        .filter((line) => !isOfClusterSwarm(line))
         .flatMap((line) => historyRecordOf(line) ?? [])
   }
 

@@ -1,9 +1,13 @@
-// Completes the records of earlier releases with the fields that they lack.
+// Completes the records of earlier releases with the fields that they lack, and recognizes those to ignore.
 
 import type { RunRecord } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { tokensPerStep } from '../../protocol/swarmfile/schedule.js'
 import { predictionsOf } from '../../training/model/config.js'
+
+/** Whether a line of a log is from a cluster of a hierarchy, whose versions and terms are not those of the run. */
+export const isOfClusterSwarm = (line: string): boolean =>
+  /^\{"time":"[^"]*","peer":"[^"]*","swarm":/.test(line)
 
 export function completeRecord(record: RunRecord): RunRecord {
   if (record.type === 'run-finished') return { ...record, sentBy: record.sentBy ?? {} }
