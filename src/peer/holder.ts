@@ -2,7 +2,6 @@
 
 import { UserError } from '../base/user-error.js'
 import type { Trainer } from '../protocol/ports/trainer.js'
-import { obstacleTo, remedyFor } from '../protocol/swarmfile/combinations.js'
 import type { DataManifest } from '../protocol/swarmfile/genesis.js'
 import type { RunConfig } from '../protocol/swarmfile/run-schema.js'
 import { isOfLanguage } from '../training/model/config.js'
@@ -42,16 +41,12 @@ export async function emptyDataset(run: RunConfig, manifest: DataManifest): Prom
   return { ...(await datasetOfTokens(run, tokens, manifest)), isUnread: true }
 }
 
-/** @throws UserError if the run cannot have a peer that only holds its model */
-export function checkRole({ role }: Pick<PeerOptions, 'role'>, run: RunConfig, founds: boolean): void {
-  if (role !== 'holder') return
-  if (founds)
+/** @throws UserError if the peer that founds a run would only hold its model */
+export function checkFounderRole({ role }: Pick<PeerOptions, 'role'>): void {
+  if (role === 'holder')
     throw new UserError(
       'usage',
       '--role holder: this peer founds the run, so there is no model to hold yet',
       'found it with a peer that trains, then let this one join',
     )
-  const obstacle = obstacleTo(run, 'holders')
-  if (obstacle !== undefined)
-    throw new UserError('usage', `--role holder: in this run ${obstacle.reason}`, remedyFor('holders'))
 }

@@ -50,8 +50,6 @@ export interface CheckSettings {
   readonly port: number
   /** Whether there is a relay or a forwarded port. */
   readonly hasOtherWay: boolean
-  /** Why a jump host cannot be a holder in this run, if it cannot. */
-  readonly noHolders?: string
   readonly runName: string
 }
 
@@ -124,16 +122,15 @@ export async function checkHosts(
   }
   try {
     await add(hosts, false)
-    if (settings.noHolders === undefined)
-      for (let jumps = missingJumpHosts(checks); jumps.length > 0; jumps = missingJumpHosts(checks))
-        await add(jumps, true)
+    for (let jumps = missingJumpHosts(checks); jumps.length > 0; jumps = missingJumpHosts(checks))
+      await add(jumps, true)
   } finally {
     listener.close()
   }
   await forEachHealthy(checks, async (check) => {
     await check.agent?.ssh.call('stopListening')
     if (check.route === undefined && !settings.hasOtherWay && !check.isThisMachine)
-      throw noRoute(check, checks, settings)
+      throw noRoute(check, checks)
     check.route ??= { kind: 'unchecked' }
   })
   const needs = ({ route, problem, jump }: HostCheck, other: HostCheck) =>
@@ -232,7 +229,7 @@ const portInUse = (port: number): UserError =>
     'choose another with --listen 0.0.0.0:PORT',
   )
 
-function noRoute({ jump }: HostCheck, checks: readonly HostCheck[], { noHolders }: CheckSettings): UserError {
+function noRoute({ jump }: HostCheck, checks: readonly HostCheck[]): UserError {
   const ways =
     'open a TCP port in the firewall and name it, as in --listen 0.0.0.0:4001, or add a --relay that all machines reach'
   if (!jump)
@@ -244,12 +241,7 @@ function noRoute({ jump }: HostCheck, checks: readonly HostCheck[], { noHolders 
   const label = labelOf(jump)
   const error = (why: string, remedy: string) => new UserError('network', `no route out, and ${why}`, remedy)
   const checked = checks.find(({ host }) => isSameHost(host, jump))
-  if (checked === undefined)
-    return error(
-      `its jump host ${label} cannot be a holder: ${noHolders}`,
-      `add ${label} to --hosts, if it may train`,
-    )
-  return checked.route === undefined
+  return checked?.route === undefined
     ? error(`its jump host ${label} cannot take part`, `solve the problem of ${label}`)
     : error(`it cannot connect to its jump host ${label}`, ways)
 }

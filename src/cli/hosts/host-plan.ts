@@ -6,7 +6,6 @@ import { listenAddress } from '../../peer/options/listening.js'
 import { devicesOf } from '../../peer/options/resolve.js'
 import { type GivenOptions, tableOptions } from '../../peer/options/table.js'
 import { isLoopbackOnly } from '../../protocol/ports/paths.js'
-import { obstacleTo } from '../../protocol/swarmfile/combinations.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import type { Io } from '../io.js'
 import { withProgress } from '../output/progress.js'
@@ -145,7 +144,7 @@ function checkCanHaveHosts(
 }
 
 function settingsOf(swarm: SwarmFile, options: PlanOptions): CheckSettings {
-  const { name, run, relays } = swarm
+  const { name, relays } = swarm
   const { relay = [], announce = [], upnp, internet, internetBootstrap = [] } = options
   const [, , ip, , port = 0] =
     listenAddresses(swarm, options)
@@ -159,7 +158,6 @@ function settingsOf(swarm: SwarmFile, options: PlanOptions): CheckSettings {
       internet === true ||
       ip === undefined ||
       [...relays, ...relay, ...announce, ...internetBootstrap].length > 0,
-    noHolders: obstacleTo(run, 'holders')?.reason,
     runName: name,
   }
 }

@@ -25,7 +25,7 @@ export const hops = 4
 
 export interface CrowdChoice {
   readonly layout: Layout
-  /** 1 for a flat run. */
+  /** 1 without aggregation. */
   readonly clusters: number
   readonly codec: CodecName
   /** What its leader, and each of its replicas, receives in a round. */

@@ -86,9 +86,9 @@ export function openProcess(
       await (gpu === undefined ? work : onGpu)(ms ?? validationMs)
       return found
     },
-    conclude: (say) => {
+    conclude: () => {
       peer.account.finish()
-      say(peer.account.finalStats(peer.meter.until(clock.now)))
+      return peer.account.finalStats(peer.meter.until(clock.now))
     },
     corpus: {
       serve: async ({ kind }) => {

@@ -31,7 +31,7 @@ export class Understudy {
     return this.#noted.length === 0
   }
 
-  /** Takes each record of this swarm in the history. */
+  /** Takes each record in the history. */
   saw(record: Report): void {
     if (record.type === 'applied') this.#covered = Math.max(this.#covered, record.index)
     if (record.type === 'assigned') this.#covered = Math.max(this.#covered, indexOf(record.assignment))

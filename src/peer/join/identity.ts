@@ -1,6 +1,5 @@
 // Decides which peer a process is: the one in its folder, unless that peer's record of its votes is lost.
 
-import { existsSync } from 'node:fs'
 import type { PeerId } from '../../base/ids.js'
 import { UserError } from '../../base/user-error.js'
 import { generateIdentity, identityOf } from '../../network/identity.js'
@@ -18,8 +17,6 @@ export interface Identity {
   readonly replica: ReplicaDisk
   /** The snapshot from which a replica continues, cleared after use because it is large; else null. */
   snapshot: LoadedSnapshot | null
-  /** Whether there is no sign of an earlier start; only then does the first peer of a cluster found its swarm. */
-  readonly isNew: boolean
 }
 
 /**
@@ -27,28 +24,25 @@ export interface Identity {
  *
  * @param kept the genesis of the run to continue; null for a new one
  * @param canAsk whether it knows another peer that might hold the run
- * @param wasAdmitted whether other peers admitted it in an earlier start
  * @throws UserError if the run is lost along with the log, or the key does not match the log
  */
 export async function resolveIdentity(
   disk: PeerDisk,
   kept: Genesis | null,
-  { resume, canAsk, wasAdmitted }: Record<'resume' | 'canAsk' | 'wasAdmitted', boolean>,
+  { resume, canAsk }: Record<'resume' | 'canAsk', boolean>,
   warn: (message: string) => void,
 ): Promise<Identity> {
   if (kept === null) return asNewPeer(disk, resume, warn)
   const owner = await disk.owner()
-  // A lost folder has no key either; others may have continued with this peer's cluster long ago.
-  const isNew = !wasAdmitted && existsSync(disk.paths.key)
   const key = await loadOrCreateKey(disk.paths.key, generateIdentity)
   const self = identityOf(key)
   const replica = await disk.replica(self, warn)
   const begun = owner !== null || !replica.isEmpty
   if (begun) checkOwner(disk, owner ?? self, self)
   // The founder writes its log before the run's genesis exists, so for any other peer an empty log is normal.
-  if (!begun && kept.founder !== self) return { key, replica, snapshot: null, isNew }
+  if (!begun && kept.founder !== self) return { key, replica, snapshot: null }
   const found = await lookAt(disk, replica)
-  if (typeof found !== 'string') return { key, replica, snapshot: found, isNew: false }
+  if (typeof found !== 'string') return { key, replica, snapshot: found }
   if (!canAsk) throw runLost(disk, found)
   const chain = kept.founder === self ? [] : await loadChain(disk.paths.membership)
   const siteKey = await readIfThere(disk.paths.siteKey)
@@ -56,7 +50,7 @@ export async function resolveIdentity(
   warn(
     `${found}. It must not vote again without a full record of its earlier votes, so it joins the run as a new peer. What is left of the old one is in ${aside ?? disk.paths.root}.`,
   )
-  const identity = { ...(await fresh(disk, warn)), isNew: false }
+  const identity = await fresh(disk, warn)
   const handed = chain === null ? null : certifyNewKey(kept, key, chain, identity.key)
   if (handed !== null) await saveChain(disk.paths.membership, handed)
   if (siteKey !== null) await saveSiteKey(disk.paths, siteKey)
@@ -78,7 +72,7 @@ async function asNewPeer(
 
 async function fresh(disk: PeerDisk, warn: (message: string) => void): Promise<Identity> {
   const key = await loadOrCreateKey(disk.paths.key, generateIdentity)
-  return { key, replica: await disk.replica(identityOf(key), warn), snapshot: null, isNew: true }
+  return { key, replica: await disk.replica(identityOf(key), warn), snapshot: null }
 }
 
 /** The snapshot that belongs to the log, or a description of what is wrong with either. */

@@ -36,7 +36,7 @@ import { storeStreamFiles } from '../dataset/stream/known-stream.js'
 import { type ExternalModel, foundExternal, joinExternal } from '../external/external-model.js'
 import { checkTrainerOptions } from '../external/external-options.js'
 import { revokedBetweenRuns } from '../group/founder-files.js'
-import { checkRole } from '../holder.js'
+import { checkFounderRole } from '../holder.js'
 import type { Inbox } from '../inbox.js'
 import { checkCanFit } from '../least-memory.js'
 import { checkNotOver, initialStopRule } from '../options/deadline.js'
@@ -106,7 +106,7 @@ export async function foundNewRun(
 ): Promise<JoinedRun> {
   const { swarm } = options
   if (swarm === null) throw new Error('Founding a run requires a swarm file.')
-  checkRole(options, swarm.run, true)
+  checkFounderRole(options)
   checkTrainerOptions(options, swarm.run)
   checkHasLayout(swarm.run)
   checkNotOver(initialStopRule(options) ?? swarm.run.stop, Date.now())
@@ -312,7 +312,6 @@ async function textOf(
   options: PeerOptions,
   entering: JoinContext,
 ): Promise<FittedText> {
-  checkRole(options, genesis.run, false)
   checkTrainerOptions(options, genesis.run)
   if (isLoop(genesis.run)) return { dataset: unknownData, run: genesis.run }
   const enter = () => enterAt(entering, genesis, cluster)

@@ -48,9 +48,9 @@ export function assembleCore(
     deltaBase: (name) => first.deltaBase(name),
     evaluate: (theta, batches = setup.run.validation.batches) => evaluation.evaluate(theta, batches),
     initialModel: () => ownStates.initialModel(trainer),
-    conclude: (say) => {
+    conclude: () => {
       account.finish()
-      say(account.finalStats(mesh.traffic()))
+      return account.finalStats(mesh.traffic())
     },
     shutOut: (revocation) => {
       peer.revocations.add([revocation])

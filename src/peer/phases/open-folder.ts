@@ -70,12 +70,7 @@ export async function openFolder(
   const contacts = kept === null ? [] : await loadContacts(disk.paths.contacts)
   const canAsk = contacts.length > 0 || bootstrap.length > 0
   const hasSpareKey = kept === null && (await takeSpareKey(options, disk))
-  const identity = await resolveIdentity(
-    disk,
-    kept,
-    { resume, canAsk, wasAdmitted: contacts.length > 0 },
-    warn,
-  )
+  const identity = await resolveIdentity(disk, kept, { resume, canAsk }, warn)
   const revocations = await openRevocations(disk, kept !== null, warn)
   const stored = { kept, contacts, hasSpareKey, identity, revocations }
   return { options, cleanups, disk, lockLost, reporter, warn, keepAwake, ...stored }

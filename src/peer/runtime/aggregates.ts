@@ -21,14 +21,14 @@ import { decodeLazily } from './contents.js'
 import type { Dispatch } from './driver.js'
 import { formatProblem, type PayloadFormat, payloadProblem } from './payload-check.js'
 import { reasonOf } from './reason.js'
-import type { Work } from './work.js'
+import type { Rounds } from './rounds.js'
 import type { World } from './world.js'
 
 export interface AggregateParts {
   readonly mesh: Pick<Mesh, 'fetch'>
   readonly format: PayloadFormat
   readonly compression: RunConfig['compression']
-  readonly rounds: Pick<Work, 'payload' | 'coding'>
+  readonly rounds: Pick<Rounds, 'payload' | 'coding'>
   readonly world: Pick<World, 'yieldToEventLoop'>
   readonly warn: (message: string) => void
   readonly dispatch: Dispatch
@@ -129,7 +129,7 @@ export class Aggregates {
       format,
       rounds: { coding },
     } = this.parts
-    if (team[0]?.manifest !== own || coding === undefined) return own
+    if (team[0]?.manifest !== own) return own
     const parts = team.map((part, i) => summarizePart(part, team[(i + 1) % team.length]))
     if (team.length === 1) return { ...own, parts }
     while (this.#residualBuffers.length < 2)

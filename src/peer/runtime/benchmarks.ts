@@ -7,7 +7,7 @@ import { maxFillerBytes } from '../../protocol/ports/mesh.js'
 import { RoundAborted } from '../../protocol/ports/trainer.js'
 import type { Dispatch } from './driver.js'
 import { reasonOf } from './reason.js'
-import type { Work } from './work.js'
+import type { Rounds } from './rounds.js'
 import type { World } from './world.js'
 
 /** The target duration of a benchmark, which is long enough for latency to be negligible. */
@@ -18,7 +18,7 @@ const firstShare = 1 / 64
 
 interface BenchmarkParts {
   readonly mesh: Pick<Mesh, 'fetch'>
-  readonly rounds: Pick<Work, 'trial'>
+  readonly rounds: Pick<Rounds, 'trial'>
   readonly world: Pick<World, 'now'>
   readonly warn: (message: string) => void
   readonly dispatch: Dispatch
@@ -42,8 +42,8 @@ export class Benchmarks {
     this.#run('steps', async () => {
       // Speed does not depend on the parameters, so nothing has to be downloaded.
       const theta = new Float32Array(parameters)
-      const result = await rounds.trial?.({ theta, shard: 0, position: 0, steps: maxSteps, plan })
-      if (result !== undefined) dispatch({ type: 'steps-timed', ms: result.trainMs / result.steps / cost })
+      const result = await rounds.trial({ theta, shard: 0, position: 0, steps: maxSteps, plan })
+      dispatch({ type: 'steps-timed', ms: result.trainMs / result.steps / cost })
     })
   }
 

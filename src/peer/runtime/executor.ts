@@ -25,7 +25,7 @@ import type { ModelFetches } from './model-fetches.js'
 import type { Probes } from './probes.js'
 import { reasonOf } from './reason.js'
 import type { ReplicaDuties } from './replica-duties.js'
-import type { Work } from './work.js'
+import type { Rounds } from './rounds.js'
 
 /** The parameter vectors (theta) that a peer holds. */
 export interface ServedThetas {
@@ -57,7 +57,7 @@ export interface ExecutorParts {
   readonly mesh: PeerMesh
   readonly states: ServedThetas
   readonly contributions: Contributions
-  readonly rounds: Work
+  readonly rounds: Rounds
   /** Trains without a leader. It is absent if this peer always waits for a leader. */
   readonly apart?: ApartWork
   readonly duties: Omit<ReplicaDuties<{ readonly ledger: LedgerState }>, never>
@@ -79,8 +79,8 @@ export interface ExecutorParts {
   ) => Promise<Pick<Evaluation, 'loss' | 'accuracy'> & { readonly exact?: ExactMatch }>
   /** Computes version 0, for a validator that joined later. Set if the peer's setup has `knowsInitialModel`. */
   readonly initialModel?: () => Promise<Vector>
-  /** Passes this peer's final statistics to the callback, once they are complete. */
-  readonly conclude: (onStats: (stats: FinalStats) => void) => void
+  /** Closes this peer's account of its time, and returns its totals. */
+  readonly conclude: () => FinalStats
   /** Serves this peer's training data to peers that lack it. */
   readonly corpus: { serve(name: BulkName): Promise<Uint8Array | BulkContent | null> }
   /** Blocks a revoked peer, or all peers that joined with a revoked invitation. */
@@ -151,7 +151,7 @@ export class Executor {
       case 'abort-training':
         return rounds.abort()
       case 'cut-round-short':
-        return rounds.cutShort?.()
+        return rounds.cutShort()
       case 'time-steps':
         return this.parts.benchmarks.timeSteps(effect)
       case 'time-download':
@@ -175,7 +175,7 @@ export class Executor {
       case 'keep-best':
         return this.parts.best.keep(effect)
       case 'say-farewell':
-        return this.parts.conclude((stats) => this.send(effect.to, stats))
+        return this.send(effect.to, this.parts.conclude())
       case 'report':
         return report(effect.report)
       default:

@@ -22,7 +22,7 @@ import {
   type Trainer,
 } from '../../protocol/ports/trainer.js'
 import { subtract } from '../../protocol/vectors/vector.js'
-import type { TimeTracker } from './work.js'
+import type { TimeTracker } from './time-tracker.js'
 import type { World } from './world.js'
 
 /**

@@ -31,7 +31,7 @@ import { Overlap, type OverlappedResult, type SliceArithmetic } from './overlap.
 import { Positions, type UnmergedContribution } from './positions.js'
 import { reasonOf } from './reason.js'
 import type { StepExchange, StepExchanges } from './step-exchange.js'
-import type { TimeTracker, Work } from './work.js'
+import type { TimeTracker } from './time-tracker.js'
 import type { World } from './world.js'
 
 type RestoredRecord = Pick<WorkerRecord, 'contributions' | 'residual'> &
@@ -94,7 +94,7 @@ export interface RoundParts extends GradientEncoder {
   readonly exchanges?: StepExchanges
 }
 
-export class Rounds implements Work {
+export class Rounds {
   /** The finished contributions that await their verdicts, oldest first. */
   readonly #pending = new Map<AssignmentId, PendingContribution>()
   /**
@@ -142,6 +142,12 @@ export class Rounds implements Work {
     if (takenIn !== undefined) this.#appliedFragments.set(takenIn.assignment, takenIn.fragment)
   }
 
+  /**
+   * Starts a round. Unless it is aborted, its outcome is dispatched as a `trained` or `training-failed` event.
+   *
+   * @param theta returns the parameters of the assignment's base version; undefined if it is no longer held
+   * @param without the worker's own contributions that the version lacks, and from which the round continues
+   */
   train(
     assignment: Assignment,
     theta: () => Promise<Vector | undefined>,
@@ -158,6 +164,7 @@ export class Rounds implements Work {
     })
   }
 
+  /** Takes steps only to time them. Rejects with RoundAborted if other work begins. */
   trial(round: Round): Promise<RoundResult> {
     const attempt: Attempt = { aborted: false, isTrial: true }
     this.#attempt = attempt
@@ -194,6 +201,7 @@ export class Rounds implements Work {
     this.parts.trainer.abort()
   }
 
+  /** Ends the current round after the step in progress. The round still contributes. */
   cutShort(): void {
     this.#attempt.isCutShort = true
     this.parts.trainer.cutShort?.()

@@ -31,27 +31,24 @@ import {
 import type { Rounds } from './rounds.js'
 import type { World } from './world.js'
 
-/** A replica's durable storage, and the outer states that are computed from it. */
-export interface ReplicaStore<Whole> {
+export interface SwarmPeerParts<Whole>
+  extends Pick<
+    ExecutorParts,
+    'mesh' | 'evaluate' | 'initialModel' | 'checkpoint' | 'conclude' | 'corpus' | 'shutOut'
+  > {
   readonly log: DurableEntries
   readonly payloads: DurablePayloads
   readonly snapshots: DurableSnapshots<Whole>
   readonly states: LatestStates<Whole> & FetchedThetas & ServedThetas
-}
-
-export interface SwarmPeerParts<Whole>
-  extends ReplicaStore<Whole>,
-    Pick<ExecutorParts, 'evaluate' | 'initialModel' | 'checkpoint' | 'conclude' | 'corpus' | 'shutOut'> {
   readonly setup: PeerSetup
   readonly world: World
-  readonly mesh: ExecutorParts['mesh']
   readonly deltaBase: DeltaBase
   /** Allocates the buffer for a broadcast or a delta. By default, buffers are in memory. */
   readonly newRoom?: AllocateContent
   /** The storage for the best version. It is absent if this peer keeps no checkpoints. */
   readonly bestStore?: BestStore
   /** Creates the components that carry out the peer's rounds. */
-  readonly work: (dispatch: Dispatch) => { readonly rounds: Rounds } & Pick<ExecutorParts, 'apart'>
+  readonly work: (dispatch: Dispatch) => Pick<ExecutorParts, 'rounds' | 'apart'>
   readonly report: (report: Report) => void
   /** Called before each effect is carried out. */
   readonly beforeEffect: (effect: OutwardEffect, state: PeerState) => void

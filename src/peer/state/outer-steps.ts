@@ -1,4 +1,4 @@
-// Operations of the outer thread on the state that it holds: outer steps, merges and cluster reports.
+// Operations of the outer thread on the state that it holds, above all the outer steps.
 
 import type { Hash, Version } from '../../base/ids.js'
 import { contentName } from '../../base/node/content-name.js'

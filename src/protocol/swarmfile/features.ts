@@ -104,7 +104,6 @@ export const features = table({
   },
   holders: {
     name: 'holders',
-    remedy: 'leave out --role, so that this peer trains as well',
     reduces: { probes: `a holder that leads has no engine, so ${onlyReported}` },
   },
   apart: {

@@ -39,13 +39,13 @@ describe('A starting peer', () => {
   /** Uses the folder as a process would. */
   async function start(
     kept: Genesis | null,
-    how: Partial<Record<'resume' | 'canAsk' | 'wasAdmitted', boolean>> = {},
+    how: Partial<Record<'resume' | 'canAsk', boolean>> = {},
   ): Promise<Identity> {
     for (const disk of open.splice(0)) await disk.close()
     const disk = new PeerDisk(root, 'bob')
     await disk.lock()
     open.push(disk)
-    const told = { resume: kept !== null, canAsk: true, wasAdmitted: false, ...how }
+    const told = { resume: kept !== null, canAsk: true, ...how }
     return resolveIdentity(disk, kept, told, (message) => warnings.push(message))
   }
 
@@ -173,14 +173,6 @@ describe('A starting peer', () => {
     const anew = await start(null)
     assert.deepEqual(anew.key, before.key)
     assert.equal(await loadWorkerRecord(own('worker')), null)
-  })
-
-  it('is new to its run if it crashed before it had a log, but not if others had admitted it or its folder was lost', async () => {
-    await start(null)
-    assert.ok((await start(genesis)).isNew)
-    assert.ok(!(await start(genesis, { wasAdmitted: true })).isNew)
-    await rm(own('key'))
-    assert.ok(!(await start(genesis)).isNew)
   })
 
   it('that does not continue with the replica in its folder becomes a new peer', async () => {

@@ -146,7 +146,7 @@ describe('The search for a run', () => {
     const same = searchWith({ run: runIdOf(genesis, sha256) })
     const joined = same.run(mesh, running)
     same.greet(mesh, alice)
-    assert.deepEqual(await joined, { genesis, cluster: null })
+    assert.deepEqual(await joined, genesis)
   })
 
   it('gives up after a minute without an answer, with the addresses and reasons', async () => {

@@ -22,7 +22,7 @@ describe('The benchmark of a link', () => {
     const event = await new Promise((dispatch, warn) => {
       const benchmarks = new Benchmarks({
         mesh: taker.mesh,
-        rounds: {},
+        rounds: { trial: () => assert.fail() },
         world: { now: () => nowMs },
         warn,
         dispatch,

@@ -91,7 +91,7 @@ function executorOver(methods: Partial<Mesh>, fragments = 1) {
       held: (version) => states.theta(version),
       warn: assert.fail,
     }),
-    conclude: () => {},
+    conclude: () => assert.fail(),
     checkpoint: () => Promise.resolve(),
     evaluate: async () => assert.fail('nothing should be validated'),
     report: (report) => reports.push(report),

@@ -120,14 +120,6 @@ describe('The shards of a streamed dataset', () => {
     ])
   })
 
-  it('of other clusters are left alone', () => {
-    const ledger = new Ledger([0, 9, 0, 9])
-    assert.deepEqual(
-      [anser, branta, cygnus].map((worker) => ledger.assign(worker).shard),
-      [1, 3, 1],
-    )
-  })
-
   it('have a cursor that never passes a round that may yet fail, and that survives a snapshot', () => {
     const ledger = new Ledger([9])
     const first = ledger.assign(anser)

@@ -215,9 +215,9 @@ export class TabPeer {
       }),
       evaluate: (theta) => trainer.evaluate(theta, genesis.run.validation.batches),
       checkpoint: done,
-      conclude: (say) => {
+      conclude: () => {
         this.#account.finish()
-        say(this.#account.finalStats(mesh.traffic()))
+        return this.#account.finalStats(mesh.traffic())
       },
       corpus: { serve: nothing },
       shutOut: (revocation) => {

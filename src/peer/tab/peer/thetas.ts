@@ -2,10 +2,10 @@
 
 import type { Version } from '../../../base/ids.js'
 import { bytesUnder } from '../../../protocol/vectors/vector.js'
-import type { ReplicaStore } from '../../runtime/swarm-peer.js'
+import type { SwarmPeerParts } from '../../runtime/swarm-peer.js'
 import type { StorableSnapshot } from '../../store/snapshot.js'
 
-type States = ReplicaStore<StorableSnapshot>['states']
+type States = SwarmPeerParts<StorableSnapshot>['states']
 
 /** The version it trains from, and the newest. */
 const kept = 2
