@@ -14,7 +14,7 @@ export class Inbox implements MeshHandlers {
   #buffered: ((stage: RunHandlers) => void)[] = []
   /** The peers currently connected. */
   readonly connectedPeers = new Set<PeerId>()
-  /** Told about connected peers while this one has not found its run yet. */
+  /** Told about connected peers while this one looks for its run, or for a later stage of it. */
   search: { greet(peer: PeerId): void; lost(peer: PeerId): void } | null = null
   answer: MeshHandlers['hello'] = (): HelloAnswer => ({
     accepted: false,

@@ -19,9 +19,10 @@ import { prepareTrainer } from './phases/prepare-trainer.js'
 import { runToEnd } from './phases/run-to-end.js'
 import { startCore } from './phases/start-core.js'
 import { Reporter } from './reporter.js'
-import { adoptStage } from './stages/stage-folders.js'
+import { adoptStage, completeStage } from './stages/stage-folders.js'
 import { runPaths } from './store/run-paths.js'
 import { storeErrorIn, withResume } from './store/store-error.js'
+import { upgradeRun } from './upgrade/upgrade.js'
 
 /** @param open opens the trainer; a parameter so that tests need no engine */
 export async function runPeer(
@@ -69,7 +70,11 @@ async function followStages(
       `to help with them: skein join --resume --out ${quoted(given.folder)} --stay`,
     )
   await adoptStage(given.folder, next, stop)
-  new Reporter(given.name, [watch]).report({ type: 'stage', stage: stageOf(next) })
+  new Reporter(given.name, [watch]).report({
+    type: 'stage',
+    stage: stageOf(next),
+    version: next.handover?.version,
+  })
   const swarm = given.swarm && withOriginalConfig(next, given.swarm, []).swarm
   return followStages({ ...given, swarm, resume: true }, watch, stop, open)
 }
@@ -85,9 +90,13 @@ async function takePart(
   const cleanups: Cleanups = []
   const duplicate = new AbortController()
   try {
+    if (options.resume) {
+      await completeStage(options.folder)
+      await upgradeRun(options, new Reporter(options.name, [watch]), stop)
+    }
     const opened = await openFolder(withOwnCorpus(options), watch, cleanups)
     const connected = await connect(opened, superseded, duplicate)
-    const member = await enterRun(connected, stop)
+    const member = await enterRun(connected, superseded, stop)
     const prepared = await prepareTrainer(member, open, AbortSignal.any([stop, duplicate.signal]))
     const running = await startCore(prepared)
     opened.disk.isProvisional = false

@@ -53,7 +53,8 @@ export function runFigures(
     nothingToForget,
     weightGain,
     plan,
-  }: Pick<Genesis, 'run' | 'warmStart' | 'nothingToForget' | 'weightGain' | 'plan'>,
+    handover,
+  }: Pick<Genesis, 'run' | 'warmStart' | 'nothingToForget' | 'weightGain' | 'plan' | 'handover'>,
   { tokens }: Pick<Dataset, 'tokens'>,
   tensors?: Tensors,
 ): RunFigures {
@@ -70,7 +71,11 @@ export function runFigures(
   const sizes = createDataLoader(openSplit(tokens), model.rowLength).shardSizes(run.data.shards)
   const inRow = tokens.packing === undefined ? model.predictions : tokens.train.length / tokens.packing.rows
   const steps = sum(sizes) / run.inner.batch
-  const epochPlan = { steps, auto: plan?.epochs ?? epochPlanOf(run, steps, tokens.packing).auto }
+  const epochPlan = {
+    steps,
+    auto: plan?.epochs ?? epochPlanOf(run, steps, tokens.packing).auto,
+    ...(handover?.epochsFrom && { from: handover.epochsFrom }),
+  }
   const scheduleSteps = shardScheduleSteps(scheduledSteps(run, inRow, epochPlan), sizes)
   return {
     model,
@@ -224,7 +229,7 @@ export function peerSetup(
   self: Pick<PeerSetup['self'], 'id' | 'cluster' | 'addresses' | 'siteDataset' | 'through'>,
   held: DurableState | null,
 ): PeerSetup {
-  const { run, data, clusters, founder, continues, plan } = genesis
+  const { run, data, clusters, founder, plan } = genesis
   const { shardSizes, scheduleSteps, epochPlan, splitting } = figures
   return {
     self: { ...self, name: options.name, role: options.role },
@@ -242,7 +247,7 @@ export function peerSetup(
     ...longestStepOf(data),
     ...(data.stream && { isStreamed: true }),
     examples: examplesOf({ run, data }, figures),
-    ...(usesLastVersion({ run, data, continues }) && { isLastResult: true }),
+    ...(usesLastVersion(genesis) && { isLastResult: true }),
     held,
   }
 }

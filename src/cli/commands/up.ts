@@ -61,7 +61,7 @@ export function addUp(program: Command, context: CommandContext, exit: (code: Ex
     )
     .option(
       '--new-data',
-      'with --resume, continues a stopped fine-tune on a dataset that has changed, as a finished one does anyway; example: --resume --out runs/finetune --new-data',
+      'with --resume, continues a run on a dataset that has changed, with the rest of its budget; a finished fine-tune does so anyway, with a new one; example: --resume --out runs/finetune --new-data',
     )
     .addOption(
       new Option(

@@ -12,6 +12,7 @@ import { restoreStage } from '../../peer/stages/stage-folders.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import { lastingPath, openSwarmFile, readSwarmFile, swarmIn } from '../../peer/swarm-source.js'
 import { foundingDefaults } from '../../peer/upgrade/founding-defaults.js'
+import { openStoredSwarmFile } from '../../peer/upgrade/retired-keys.js'
 import { assignment, keyOf, sets } from '../../protocol/swarmfile/assignments.js'
 import type { SwarmDocument } from '../../protocol/swarmfile/document.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
@@ -166,7 +167,7 @@ async function resumedRun(
     ...['--resume', '--out', folder],
   ]
   checkCommandIsTyped(saved, given, again)
-  const document = openSwarmFile(file)
+  const document = openStoredSwarmFile(file)
   const swarm = swarmOf({ document, options: saved })
   const resuming = {
     folder,

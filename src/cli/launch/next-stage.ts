@@ -1,25 +1,29 @@
-// `skein up --resume` continues a finished fine-tune whose dataset has changed, as a new stage in the same folder.
+// `skein up --resume` continues a run whose dataset has changed as a new stage in the same folder. A finished fine-tune
+// starts over from its result, and any other run is handed over.
 
 import { resolve } from 'node:path'
-import { UserError } from '../../base/user-error.js'
 import { isLocalCorpus } from '../../data/corpus-check.js'
+import { silentListener } from '../../data/corpus-source.js'
 import { withoutRevision } from '../../data/hub/reference.js'
-import { isOwnCorpus, loadGenesis, ownFile } from '../../peer/join/founding.js'
+import { isOwnCorpus, loadGenesis } from '../../peer/join/founding.js'
 import { noEffect } from '../../peer/options/idle-options.js'
-import { archiveStage, restoreStage, storedLedger } from '../../peer/stages/stage-folders.js'
+import { archiveStage, restoreStage } from '../../peer/stages/stage-folders.js'
+import { storedLedger } from '../../peer/stages/stored-replica.js'
 import { readStatus } from '../../peer/status/last-status.js'
 import { lockHolder } from '../../peer/store/folder-lock.js'
-import { peerPaths, runPaths, textsBeside } from '../../peer/store/run-paths.js'
+import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import { StoreError } from '../../peer/store/store-error.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import { sets } from '../../protocol/swarmfile/assignments.js'
 import { layoutOf, splitKeys, withoutLayout } from '../../protocol/swarmfile/data-layout.js'
+import type { DataConfig } from '../../protocol/swarmfile/data-schema.js'
 import type { SwarmDocument } from '../../protocol/swarmfile/document.js'
-import { canHaveStages, type Genesis, stageOf } from '../../protocol/swarmfile/genesis.js'
+import { isExternal } from '../../protocol/swarmfile/external.js'
+import { type Genesis, stageOf } from '../../protocol/swarmfile/genesis.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { clean } from '../../views/format/format.js'
-import { commandLine } from '../command-line.js'
 import type { Io } from '../io.js'
 import { assignmentsFrom } from '../options/from-option.js'
 import type { RunOptions } from '../options/run-options.js'
@@ -38,13 +42,15 @@ async function founderLedger(
     : null
 }
 
-async function hasNewData(
-  folder: string,
-  genesis: Genesis,
-  run: RunConfig,
-  options: RunOptions,
-): Promise<boolean> {
-  const corpus = options.corpus ?? run.data.corpus
+/** The data that the command asks for. The layout of the stored dataset stays, unless it names another. */
+function dataAsked({ run: { data } }: Genesis, run: RunConfig, { corpus }: RunOptions): DataConfig {
+  const layout = corpus === undefined ? data : { ...withoutLayout(data), ...layoutOf(run.data) }
+  return { ...layout, corpus: corpus ?? run.data.corpus }
+}
+
+async function hasNewData(folder: string, genesis: Genesis, run: RunConfig, options: RunOptions) {
+  const asked = dataAsked(genesis, run, options)
+  const { corpus } = asked
   const { data } = genesis.run
   const hasOtherSplits = splitKeys.some((key) => run.data[key] !== data[key])
   if (!isOwnCorpus(corpus))
@@ -54,22 +60,38 @@ async function hasNewData(
     const { hasStoredSources } = await import('../../peer/dataset/stream/known-stream.js')
     return hasOtherSplits || !(await hasStoredSources(runPaths(folder), corpus))
   }
-  const { loadDataset } = await import('../../peer/dataset/dataset.js')
-  const tokenizer = data.tokenizer === ownFile ? runPaths(folder).tokenizer : data.tokenizer
-  const model = { ...genesis.run.model, ...(genesis.run.model.module && { module: runPaths(folder).model }) }
-  const layout = options.corpus === undefined ? data : { ...withoutLayout(data), ...layoutOf(run.data) }
-  const asBefore = { ...genesis.run, model, data: { ...layout, tokenizer } }
-  const read = await loadDataset(asBefore, corpus, undefined, { packing: 'none', texts: textsBeside(folder) })
-  return read.manifest.content !== genesis.data.content
+  const { hasOtherTokens } = await import('../../peer/upgrade/tokens.js')
+  return hasOtherTokens(folder, genesis, asked)
 }
+
+/** A stopped run, or one that is no fine-tune, goes on from its state. */
+async function handOverToNewData(folder: string, genesis: Genesis, data: DataConfig, io: Io): Promise<void> {
+  const [{ handOver }, { changeOfData }] = await Promise.all([
+    import('../../peer/stages/handover.js'),
+    import('../../peer/stages/other-data.js'),
+  ])
+  const change = await changeOfData(folder, genesis, data, silentListener)
+  if (change === null) return void io.stderr.write(unchanged)
+  const next = await handOver(folder, genesis, change)
+  io.stderr.write(
+    `the dataset has changed, so the run goes on from version ${next.handover?.version} as stage ${stageOf(next)}, with the rest of its budget\n${comingBack}`,
+  )
+}
+
+const unchanged = 'the dataset has not changed, so the run is resumed as it is\n'
+const comingBack = 'members come back with: skein join --resume --out THEIR-FOLDER\n'
+
+/** Whether a finished run has a result from which a new schedule can begin. */
+const canStartOver = ({ run, warmStart }: Genesis): boolean =>
+  warmStart !== undefined && !isPrivate(run) && !isExternal(run)
 
 /** These named the first stage's model, which may be gone. */
 export const ofEarlierModel = sets('run.warmStart', 'run.data.tokenizer')
 
 /**
- * If there is new data, archives the current stage. The caller has to restore it unless the next one begins.
+ * If a finished fine-tune has new data, archives its stage. The caller has to restore it unless the next one begins.
  *
- * @returns the options that found the next stage; null if the run is simply resumed
+ * @returns the options that found the next stage; null if the folder is to be resumed
  */
 export async function beginNextStage<Options extends RunOptions & { readonly newData?: true }>(
   folder: string,
@@ -82,17 +104,15 @@ export async function beginNextStage<Options extends RunOptions & { readonly new
   // Reading the ledger takes a pass over the snapshot, which an ordinary resume can do without.
   const endReason = async () =>
     readStatus(peerPaths(folder, peers[0].name).status)?.finished ?? endOfRun(folder)
-  if (!options.newData && (await endReason()) === null) return null
-  const ledger =
-    genesis && canHaveStages(genesis) ? await founderLedger(folder, genesis, peers[0].name) : null
-  if (genesis === null || ledger === null) {
-    if (options.newData) throw noNextStage(folder)
+  if (genesis === null || (!options.newData && (await endReason()) === null)) return null
+  const ledger = canStartOver(genesis) ? await founderLedger(folder, genesis, peers[0].name) : null
+  if (ledger?.finished?.ok !== true) {
+    // An unfinished run may be going on elsewhere, so a file that has changed by accident must not end it.
+    if (options.newData) await handOverToNewData(folder, genesis, dataAsked(genesis, run, options), io)
     return null
   }
-  // An unfinished run may be going on elsewhere, so a file that has changed by accident must not end it.
-  if (!options.newData && ledger.finished?.ok !== true) return null
   if (!(await hasNewData(folder, genesis, run, options))) {
-    if (options.newData) io.stderr.write('the dataset has not changed, so the run is resumed as it is\n')
+    if (options.newData) io.stderr.write(unchanged)
     return null
   }
   if (options.ticket !== undefined)
@@ -102,8 +122,7 @@ export async function beginNextStage<Options extends RunOptions & { readonly new
     const set = options.set.filter((one) => !ofEarlierModel(one))
     const model = await assignmentsFrom({ ...options, set, from: resolve(previous) }, document, io)
     io.stderr.write(
-      `the dataset has changed, so the run continues from its result as stage ${stageOf(genesis) + 1}; the previous stage moves to ${clean(previous)}\n` +
-        'members come back with: skein join --resume --out THEIR-FOLDER\n',
+      `the dataset has changed, so the run continues from its result as stage ${stageOf(genesis) + 1}; the previous stage moves to ${clean(previous)}\n${comingBack}`,
     )
     return { ...options, set: [...set, ...model], resume: false }
   } catch (error) {
@@ -111,10 +130,3 @@ export async function beginNextStage<Options extends RunOptions & { readonly new
     throw error
   }
 }
-
-const noNextStage = (folder: string): UserError =>
-  new UserError(
-    'usage',
-    `--new-data: ${folder} is not the founder's folder of a stopped fine-tune that skein trains itself, with tickets and shared data`,
-    `if it is running, end it with ${commandLine(['stop', folder])}; a federated run takes new data without this option; otherwise start a new run with --from ${folder}`,
-  )

@@ -6,7 +6,8 @@ import { UserError } from '../../base/user-error.js'
 import { loadGenesis } from '../../peer/join/founding.js'
 import { writeFileAtomically } from '../../peer/store/atomic.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
-import { isSwarmFileHere, lastingPath, readSwarmFile } from '../../peer/swarm-source.js'
+import { isSwarmFileHere, lastingPath, swarmIn } from '../../peer/swarm-source.js'
+import { openStoredSwarmFile } from '../../peer/upgrade/retired-keys.js'
 import { missingSwarmFile } from '../../peer/upgrade/swarm-file.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { peerNames } from '../local-peers.js'
@@ -74,7 +75,7 @@ export async function findResumedSwarm(
 function describing(file: string, set: readonly string[], folder: string): SwarmFile | null {
   const names = peerNames(folder)
   try {
-    const swarm = readSwarmFile(file, set)
+    const swarm = swarmIn(openStoredSwarmFile(file), set)
     return swarm.peers.some(({ name }) => names.includes(name)) ? swarm : null
   } catch (error) {
     if (error instanceof UserError) return null

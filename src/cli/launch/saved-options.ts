@@ -7,6 +7,7 @@ import { isLocalCorpus } from '../../data/corpus-check.js'
 import { isOwnCorpus, ownFile } from '../../peer/join/founding.js'
 import { optionRows } from '../../peer/options/table.js'
 import { replaceFile } from '../../peer/status/replace-file.js'
+import { withoutRetiredKeys } from '../../peer/upgrade/retired-keys.js'
 import {
   columnKeys,
   type DataLayout,
@@ -71,7 +72,7 @@ export const copyBeside = (path: string): string => join(dirname(path), copyName
 export const isCopy = (file: string): boolean => basename(file) === copyName
 
 export const storedSet = ({ options }: SavedOptions): readonly string[] =>
-  Array.isArray(options.set) ? options.set : []
+  Array.isArray(options.set) ? withoutRetiredKeys(options.set) : []
 
 /** The options of a command, completed by the stored ones. The values of `--set` add up, in order. */
 export function withSavedOptions<Options extends DataLayout & { readonly set: readonly string[] }>(

@@ -97,8 +97,8 @@ export class Display {
 
   record(record: RunRecord): void {
     if (record.type === 'stage') {
-      this.#state = unseenSwarm([])
-      this.note(`the run continues on new data: joining stage ${record.stage}`)
+      if (record.version === undefined) this.#state = unseenSwarm([])
+      this.note(`the run has moved on: joining stage ${record.stage}`)
     }
     this.#history.heard(record)
     this.#state = afterRecord(this.#state, record)

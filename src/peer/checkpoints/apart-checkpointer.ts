@@ -51,7 +51,9 @@ export class ApartCheckpointer implements ApartRecords {
     try {
       const { theta, metadata } = await loadCheckpoint(this.#path, () => this.run.figures.model.layout)
       const { data: trained } = trainedSchema.safeParse(metadata?.apart)
-      if (trained !== undefined && metadata?.run === this.run.id) this.#latest = { position: theta, trained }
+      // A stage that was handed over has the versions of those before it.
+      const isOfRun = metadata?.run === this.run.id || this.run.genesis.handover !== undefined
+      if (trained !== undefined && isOfRun) this.#latest = { position: theta, trained }
       else this.warn(`${this.#path} belongs to a different run, so this run will not use it.`)
     } catch (error) {
       this.warn(`Could not restore what this peer had trained without a leader: ${reasonOf(error)}`)

@@ -17,12 +17,12 @@ const bestSchema = z.object({
 
 export type BestCheckpoint = z.infer<typeof bestSchema>
 
-const pathIn = (folder: string): string => join(folder, 'best.json')
+export const bestPath = (folder: string): string => join(folder, 'best.json')
 
 /** @throws StoreError */
 export async function markBest(folder: string, best: BestCheckpoint): Promise<void> {
   await ensureFolder(folder)
-  await writeFileAtomically(pathIn(folder), [new TextEncoder().encode(`${JSON.stringify(best)}\n`)])
+  await writeFileAtomically(bestPath(folder), [new TextEncoder().encode(`${JSON.stringify(best)}\n`)])
 }
 
 /**
@@ -32,7 +32,7 @@ export async function markBest(folder: string, best: BestCheckpoint): Promise<vo
  * @throws StoreError
  */
 export async function markedBest(folder: string): Promise<BestCheckpoint | null> {
-  const path = pathIn(folder)
+  const path = bestPath(folder)
   try {
     return bestSchema.parse(JSON.parse(await readFile(path, 'utf8')))
   } catch (cause) {

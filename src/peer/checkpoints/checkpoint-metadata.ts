@@ -9,7 +9,7 @@ import type { CheckpointMetadata } from './checkpoints.js'
 
 export interface MetadataSource {
   readonly id: RunId
-  readonly genesis: Pick<Genesis, 'run' | 'data' | 'warmStart' | 'base' | 'frozen'>
+  readonly genesis: Pick<Genesis, 'run' | 'data' | 'warmStart' | 'base' | 'frozen' | 'handover'>
   readonly figures: Pick<RunFigures, 'model'>
   /** The run's tokenizer; null if the run does not train on text. */
   readonly tokenizer: Tokenizer | null

@@ -29,7 +29,6 @@ import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
 import type { FactKind } from '../../protocol/recipe/fitting.js'
 import type { DataManifest, Genesis, Packing } from '../../protocol/swarmfile/genesis.js'
-import { canHaveStages } from '../../protocol/swarmfile/genesis.js'
 import { sourcesOf } from '../../protocol/swarmfile/mixture.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
@@ -283,12 +282,9 @@ export function checkDataset({ manifest, source }: Dataset, genesis: Genesis): v
   const { data, run } = genesis
   const difference = manifestDifference(manifest, source, data, run.data.corpus)
   if (difference === null) return
-  const toGoOn = canHaveStages(genesis)
-    ? 'the founder can continue on it with skein up --resume --out RUN-FOLDER --new-data'
-    : "start a new run from this one's model with --from RUN-FOLDER"
   const remedy =
     run.data.corpus === ownFile
-      ? `copy the founder's corpus to this machine, byte for byte, and pass its path with --corpus; if the founder's corpus has changed, ${toGoOn}`
+      ? `copy the founder's corpus to this machine, byte for byte, and pass its path with --corpus; if the founder's corpus has changed, the founder can continue on it with skein up --resume --out RUN-FOLDER --new-data`
       : 'leave --corpus out'
   throw new UserError('data', difference, remedy)
 }

@@ -113,7 +113,8 @@ function withDocumentEnd(run: RunConfig, { tokenizer, tokens }: Dataset): RunCon
   return withValues(run, { 'data.documentMask': end })
 }
 
-function checkShards({ tokens: { train, packing }, source }: Dataset, shards: number): void {
+/** @throws UserError if a shard would have no conversation */
+export function checkShards({ tokens: { train, packing }, source }: Dataset, shards: number): void {
   if (packing === undefined) return
   for (let shard = 0; shard < shards; shard++) {
     const { start, length } = shardAt(train.length, shard, shards)

@@ -71,6 +71,9 @@ export const withoutIdentity = ({
 })
 
 /** @param secret of this site, so that nobody can tell from the revision which text it has */
+export const revisionOf = ({ content }: DataManifest, secret: Uint8Array): number =>
+  createHmac('sha256', secret).update(content).digest().readUInt32BE()
+
 export function declared({ dataset, run }: FittedText, figures: RunFigures, secret: Uint8Array): SiteDataset {
   const { manifest: data } = dataset
   return {
@@ -78,7 +81,7 @@ export function declared({ dataset, run }: FittedText, figures: RunFigures, secr
     passSteps: figures.epochPlan!.steps,
     ...(data.packing && { answerTokens: data.packing.answerTokens }),
     examples: examplesOf({ run, data }, figures) ?? 1,
-    revision: createHmac('sha256', secret).update(data.content).digest().readUInt32BE(),
+    revision: revisionOf(data, secret),
   }
 }
 

@@ -19,7 +19,6 @@ import {
   type Genesis,
   genesisText,
   originOf,
-  parseGenesis,
   type Start,
 } from '../../protocol/swarmfile/genesis.js'
 import { type ModelChoice, modelSchema } from '../../protocol/swarmfile/model-schema.js'
@@ -32,6 +31,7 @@ import { writeFileAtomically } from '../store/atomic.js'
 import type { RunPaths } from '../store/run-paths.js'
 import { errorCode } from '../store/store-error.js'
 import { runDifference } from '../upgrade/run-difference.js'
+import { parseStoredGenesis } from '../upgrade/stored-genesis.js'
 
 /**
  * Founds a run from a swarm file. Two runs founded from the same file differ in founder and nonce.
@@ -75,7 +75,7 @@ export function storedGenesis(path: string): Genesis | null {
     throw error
   }
   try {
-    return parseGenesis(text)
+    return parseStoredGenesis(text)
   } catch (error) {
     throw new UserError(
       'storage',

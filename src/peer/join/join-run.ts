@@ -1,5 +1,6 @@
 // How a peer enters its run: it founds it, continues the one in its folder, or finds it on the network.
 
+import { once } from 'node:events'
 import type { RunId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { keysOf } from '../../base/records.js'
@@ -11,16 +12,11 @@ import type { Mesh } from '../../protocol/ports/mesh.js'
 import { fitToWorkers } from '../../protocol/recipe/fitting.js'
 import { isExternal, isLoop } from '../../protocol/swarmfile/external.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
-import {
-  canHaveStages,
-  type Genesis,
-  originOf,
-  runIdOf,
-  whyNoGroup,
-} from '../../protocol/swarmfile/genesis.js'
+import { type Genesis, originOf, runIdOf, whyNoGroup } from '../../protocol/swarmfile/genesis.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+import type { Sign } from '../../protocol/wire/certificates.js'
 import { continuationOf } from '../checkpoints/continuation.js'
 import { findCustomModel } from '../checkpoints/custom-model.js'
 import { checkDatasetIsChosen } from '../checkpoints/earlier-dataset.js'
@@ -47,9 +43,10 @@ import { decoderOf } from '../pretrained/pretrained.js'
 import type { Reporter } from '../reporter.js'
 import { defaultCluster, runFigures, withPlan } from '../setup.js'
 import { archivedLedger, isWholeRun, previousStage } from '../stages/stage-folders.js'
-import { inheritedFrom } from '../stages/succession.js'
+import { asNextStage, inheritedFrom } from '../stages/succession.js'
 import { exportNotice, repetitionNotice } from '../start-notices.js'
 import { runPaths, textsBeside } from '../store/run-paths.js'
+import { isRetired } from '../upgrade/stored-genesis.js'
 import {
   checkSameFile,
   checkSameRun,
@@ -91,6 +88,7 @@ export interface JoinContext {
   readonly mesh: Mesh
   /** This peer's membership; null in a run that is open to everyone. */
   readonly membership: Membership | null
+  readonly sign: Sign
   readonly reporter: Reporter
   /** The cluster that the peer was in before; null if it is new. */
   readonly before: string | null
@@ -102,7 +100,7 @@ export interface JoinContext {
 /** Founds a run. */
 export async function foundNewRun(
   options: PeerOptions,
-  { mesh: { self }, membership, reporter, stop }: JoinContext,
+  { mesh: { self }, membership, sign, reporter, stop }: JoinContext,
 ): Promise<JoinedRun> {
   const { swarm } = options
   if (swarm === null) throw new Error('Founding a run requires a swarm file.')
@@ -145,7 +143,7 @@ export async function foundNewRun(
     rule,
   )
   const planned = withPlan(founded, runFigures({ run, ...start }, dataset, external?.tensors))
-  const { genesis, inherited } = await afterPreviousStage(planned, options, membership)
+  const { genesis, inherited } = await afterPreviousStage(planned, options, membership, sign)
   return {
     ...entered(genesis, options, { dataset, run }, cluster),
     inherited,
@@ -160,6 +158,7 @@ async function afterPreviousStage(
   genesis: Genesis,
   { folder }: PeerOptions,
   membership: Membership | null,
+  sign: Sign,
 ): Promise<Pick<JoinedRun, 'genesis' | 'inherited'>> {
   const place = previousStage(folder)
   if (place === null) return { genesis }
@@ -169,12 +168,12 @@ async function afterPreviousStage(
   if (
     previous?.founder !== genesis.founder ||
     ledger === null ||
-    membership === null ||
-    (isOffer ? whyNoGroup(genesis.run) !== null : !canHaveStages(genesis))
+    previous.run.membership !== genesis.run.membership ||
+    (isOffer ? whyNoGroup(genesis.run) !== null : isPrivate(genesis.run))
   )
     throw new UserError(
       'usage',
-      `the members of the run in ${folder} cannot follow: they need the same founder and their tickets, in a run that is not federated`,
+      `the members of the run in ${folder} cannot follow: they need the same founder and the same kind of membership, in a run that is not federated`,
       `start a new run from its model: leave out --resume and --out, and add --from ${folder}`,
     )
   const inherited = inheritedFrom({
@@ -182,9 +181,9 @@ async function afterPreviousStage(
     revoked: { ...ledger.revoked, ...(await revokedBetweenRuns(folder)) },
   })
   const revoked = keysOf(inherited.revoked)
-  membership.checks.stored = inherited
-  membership.revocations.add(revocationsIn(inherited))
-  return { genesis: membership.continueWith(genesis, previous, { isOffer, revoked }), inherited }
+  if (membership !== null) membership.checks.stored = inherited
+  membership?.revocations.add(revocationsIn(inherited))
+  return { genesis: asNextStage(genesis, previous, sign, { isOffer, revoked }), inherited }
 }
 
 /**
@@ -206,11 +205,21 @@ export async function continueRun(
     )
   if (options.swarm !== null) checkSameRun(kept, options.swarm.run)
   const cluster = clusterFor(options, kept, entering.before)
+  if (isRetired(kept)) return awaitNextStage(kept, cluster, entering)
   const model = await modelOf(kept, options)
   const text = await textOf(kept, model, cluster, options, entering)
   const base = await baseOf(kept, cluster, options, entering)
   const external = await externalOf(kept, cluster, options, entering)
   return { ...entered(kept, options, text, cluster), isKept: true, base, external }
+}
+
+/** Calls the members until one of them is in a later stage, which aborts this start. */
+async function awaitNextStage(genesis: Genesis, cluster: string, entering: JoinContext): Promise<never> {
+  const { reporter, stop } = entering
+  reporter.note('Waiting for the founder to resume the run, which has to go on as a next stage.')
+  enterAt(entering, genesis, cluster)
+  if (!stop.aborted) await once(stop, 'abort')
+  throw new DOMException('stopped', 'AbortError')
 }
 
 /** Looks for the run, then gets the text it trains on. */

@@ -6,7 +6,6 @@ import { isLocalCorpus } from '../../data/corpus-check.js'
 import { formatReference, hubReference, withoutRevision } from '../../data/hub/reference.js'
 import { layoutArguments, layoutKeys, layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
-import { canHaveStages } from '../../protocol/swarmfile/genesis.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
@@ -88,7 +87,7 @@ async function commonText(
   options: PeerOptions,
   wanted: CorpusFetch & Entering,
 ): Promise<Dataset> {
-  const { corpus, swarm, folder } = options
+  const { corpus, folder } = options
   const { manifest, reporter, stop, enter } = wanted
   const fromMembers = async () => {
     enter()
@@ -98,10 +97,9 @@ async function commonText(
     return { ...(await datasetOfTokens(run, tokens, manifest)), ...shards }
   }
   const everywhere = publicCorpus(genesis)
-  const path =
-    pinRevision(corpus, everywhere) ?? everywhere ?? swarm?.run.data.corpus ?? genesis.run.data.corpus
+  const path = corpusPath(genesis, options)
   // A member's own copy may be that of another stage.
-  const mayBeOutdated = options.resume && !options.founder && canHaveStages(genesis)
+  const mayBeOutdated = options.resume && !options.founder
   if (isStreamed(manifest)) {
     const paths = runPaths(folder)
     let files = await storedStreamFiles(paths, manifest)
@@ -142,6 +140,12 @@ async function commonText(
     reporter.warn(error.message)
     return fromMembers()
   }
+}
+
+/** Where this machine reads the run's dataset. */
+export function corpusPath(genesis: Genesis, { corpus, swarm }: PeerOptions): string {
+  const everywhere = publicCorpus(genesis)
+  return pinRevision(corpus, everywhere) ?? everywhere ?? swarm?.run.data.corpus ?? genesis.run.data.corpus
 }
 
 /** If the newest revision of the run's own dataset is asked for, uses the run's revision instead. */

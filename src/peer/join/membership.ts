@@ -55,7 +55,7 @@ import { encode } from '../../protocol/wire/codec.js'
 import { MAX_REVOKED } from '../../protocol/wire/fields.js'
 import { realWorld } from '../real-world.js'
 import { TicketChecks } from '../runtime/ticket-checks.js'
-import { asNextStage, isSignedByFounder, type Succession } from '../stages/succession.js'
+import { isSignedByFounder } from '../stages/succession.js'
 import type { KnownLeader } from './founding.js'
 import { refusalText } from './refusal-text.js'
 import { Revocations } from './revocations.js'
@@ -171,11 +171,6 @@ export class Membership implements AdmissionPolicy {
     return peer === this.parts.self.id
       ? this.#ownPassage()
       : (this.#proofs.get(peer)?.applicant.through ?? null)
-  }
-
-  /** As the founder, makes a new run the stage after `previous`. */
-  continueWith(genesis: Genesis, previous: Genesis, succession: Succession): Genesis {
-    return asNextStage(genesis, previous, this.parts.self.sign, succession)
   }
 
   /** A new invitation to the current run, signed by this peer. Null if it is not a member yet or may not invite others. */

@@ -6,7 +6,7 @@ import { isBuiltinTokenizer } from '../../data/open-tokenizer.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { contentOfModule } from '../../training/model/custom/load.js'
-import type { RunPaths } from '../store/run-paths.js'
+import { type RunPaths, runPaths } from '../store/run-paths.js'
 import { isOwnCorpus, ownFile } from './founding.js'
 
 /** Replaces paths that no longer lead to the run's files. */
@@ -33,6 +33,16 @@ export function withStoredFiles(
       ...(founded.data.tokenizer === ownFile &&
         isBuiltinTokenizer(data.tokenizer) && { tokenizer: paths.tokenizer }),
     },
+  }
+}
+
+/** A run's settings with other data, and with the tokenizer and the model's code that its folder has. */
+export function withData(folder: string, { run }: Genesis, data = run.data): RunConfig {
+  const paths = runPaths(folder)
+  return {
+    ...run,
+    model: { ...run.model, ...(run.model.module && { module: paths.model }) },
+    data: { ...data, tokenizer: run.data.tokenizer === ownFile ? paths.tokenizer : run.data.tokenizer },
   }
 }
 

@@ -2,10 +2,11 @@
 
 import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
+import { keyPairOfIdentity } from '../../network/admission/signatures.js'
 import { identityOf } from '../../network/identity.js'
 import { isLanOnly, withSecret } from '../../protocol/ports/paths.js'
 import { isLoop } from '../../protocol/swarmfile/external.js'
-import { originOf } from '../../protocol/swarmfile/genesis.js'
+import { type Genesis, originOf } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { readTicket } from '../../protocol/wire/ticket.js'
 import { answerHello, type KnownLeader } from '../join/founding.js'
@@ -17,6 +18,7 @@ import { linkFor, ticketFor } from '../join/startup-tickets.js'
 import type { PeerDisk } from '../peer-disk.js'
 import type { SwarmPeer } from '../runtime/swarm-peer.js'
 import { ownAddresses } from '../setup.js'
+import { watchForLaterStage } from '../stages/open-run.js'
 import { readStatus } from '../status/last-status.js'
 import { dialableMembers, forwarded } from '../status/reachability.js'
 import type { StorableSnapshot } from '../store/snapshot.js'
@@ -32,9 +34,26 @@ export interface EnteredPeer extends ConnectedPeer {
   readonly core: { started: RealPeer | null }
 }
 
-export async function enterRun(connected: ConnectedPeer, stop: AbortSignal): Promise<EnteredPeer> {
+/** @param superseded called if the others are in a later stage of the run */
+export async function enterRun(
+  connected: ConnectedPeer,
+  superseded: (next: Genesis) => void,
+  stop: AbortSignal,
+): Promise<EnteredPeer> {
   const { options, cleanups, disk, identity, kept, inbox, mesh, membership, reporter, contacts } = connected
-  const context = { mesh, membership, reporter, before: kept && lastCluster(disk, identity), contacts, stop }
+  const watchStages = (own: Genesis) =>
+    membership ?? watchForLaterStage(own, { mesh, inbox, name: options.name }, superseded)
+  if (kept !== null) watchStages(kept)
+  const { sign } = keyPairOfIdentity(identity.key)
+  const context = {
+    mesh,
+    membership,
+    sign,
+    reporter,
+    before: kept && lastCluster(disk, identity),
+    contacts,
+    stop,
+  }
   const entered = await (kept !== null
     ? continueRun(options, kept, context)
     : options.founder
@@ -42,6 +61,7 @@ export async function enterRun(connected: ConnectedPeer, stop: AbortSignal): Pro
       : joinRun(options, inbox, context))
   cleanups.push(async () => entered.external?.program?.close())
   cleanups.push(async () => entered.dataset.stream?.close())
+  if (kept === null) watchStages(entered.genesis)
   disk.isProvisional &&= entered.founds
   stop.throwIfAborted()
   const peer: EnteredPeer = { ...connected, entered, core: { started: null } }

@@ -150,7 +150,7 @@ function openTensorBoard(
   { entered, disk, options, figures, reporter }: PreparedPeer,
   driver: Driver,
 ): LiveTensorBoard {
-  const stage = stageOf(entered.effectiveGenesis)
+  const stage = entered.genesis.handover?.firstStage ?? stageOf(entered.genesis)
   const board = new LiveTensorBoard({
     folder: join(disk.run.tensorboard, stage === 1 ? options.name : `${options.name}-stage-${stage}`),
     tokensPerStep: figures.tokensPerStep,

@@ -1,26 +1,26 @@
-// A run folder holds the current stage of its run, and the earlier ones in stages/1, stages/2 and so on.
+// A run folder holds the current stage of its run, and the earlier ones in stages/1, stages/2 and so on. A stage that
+// was handed over leaves only its genesis and its peers' state there, as the next one continues its results.
 
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import type { PeerId } from '../../base/ids.js'
 import { privateFolder } from '../../base/node/owner-only.js'
-import { applyEntry } from '../../protocol/core/ledger/apply-entry.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
-import { entriesFrom, termAt } from '../../protocol/core/ledger/log.js'
 import { compareStages, type Genesis, stageOf } from '../../protocol/swarmfile/genesis.js'
+import { bestPath } from '../checkpoints/best-checkpoint.js'
 import { pruneCheckpoints } from '../checkpoints/checkpoints.js'
-import { entryCodec } from '../durable-log.js'
+import { markFinished } from '../checkpoints/finished-versions.js'
 import { loadGenesis, saveGenesis } from '../join/founding.js'
+import { writeFileAtomically } from '../store/atomic.js'
 import { lockPeer, waitForLock } from '../store/folder-lock.js'
-import { ReplicaLog } from '../store/replica-log.js'
 import { OF_WHOLE_RUN, type PeerPaths, peerPaths, runPaths } from '../store/run-paths.js'
-import { loadSnapshot } from '../store/snapshot.js'
 import { storeError } from '../store/store-error.js'
 import { listVersions } from '../store/versioned-files.js'
+import { storedLedger } from './stored-replica.js'
 
 const namesIn = (folder: string): readonly string[] => (existsSync(folder) ? readdirSync(folder) : [])
 
-const peersIn = (folder: string): readonly PeerPaths[] =>
+export const peersIn = (folder: string): readonly PeerPaths[] =>
   namesIn(join(folder, 'peers'))
     .map((name) => peerPaths(folder, name))
     .filter(({ key }) => existsSync(key))
@@ -45,20 +45,23 @@ const restOfRun = (folder: string): readonly string[] => [
   ...namesIn(folder).filter((name) => OF_WHOLE_RUN.test(name)),
 ]
 
+const stateOf = (peer: PeerPaths): readonly string[] => [
+  peer.replica,
+  peer.journal,
+  peer.payloads,
+  peer.snapshots,
+  peer.worker,
+  peer.partial,
+  peer.orders,
+]
+
+const within = (folder: string, paths: readonly string[]) => paths.map((path) => relative(folder, path))
+
 /** What belongs to one stage, relative to the folder. The genesis is first: while it is missing, a change is incomplete. */
 function filesOfStage(folder: string, peers = peersIn(folder)): readonly string[] {
   // The tokenizer and the model's code move with the checkpoints.
   const { root, given, page, tokenizer, model, genesis, ...ofRun } = runPaths(folder)
-  const ofPeers = peers.flatMap((peer) => [
-    peer.replica,
-    peer.journal,
-    peer.payloads,
-    peer.snapshots,
-    peer.worker,
-    peer.partial,
-    peer.orders,
-  ])
-  return [genesis, ...Object.values(ofRun), ...ofPeers].map((path) => relative(folder, path))
+  return within(folder, [genesis, ...Object.values(ofRun), ...peers.flatMap(stateOf)])
 }
 
 function move(files: readonly string[], from: string, to: string): void {
@@ -138,6 +141,88 @@ export async function trimStage(folder: string, stage: string): Promise<void> {
   await pruneCheckpoints(runPaths(stage).checkpoints, 1, 1)
 }
 
+/** Where the files of a stage that is handed over are gathered. Once its genesis is there, the stage has begun. */
+const nextFolder = (folder: string): string => join(folder, 'stages', 'next')
+
+/** Marks an archived stage whose results have stayed in the run folder. */
+const handoverMark = (stage: string): string => join(stage, 'handed-over')
+
+/** Moves files to a stage's folder, unless it has them from an earlier attempt. */
+function putAway(folder: string, genesis: Genesis, paths: readonly string[]): void {
+  const target = stageFolder(folder, stageOf(genesis))
+  for (const file of within(folder, paths))
+    if (existsSync(join(target, file))) rmSync(join(folder, file), { recursive: true, force: true })
+    else move([file], folder, target)
+}
+
+/** Moves a peer's state out of the way, so that it can wait for the next stage. */
+export async function archiveState(folder: string, genesis: Genesis, peer: string): Promise<void> {
+  const paths = peerPaths(folder, peer)
+  const lock = await lockPeer(paths.lock, peer)
+  try {
+    putAway(folder, genesis, stateOf(paths))
+  } finally {
+    await lock.release()
+  }
+}
+
+/**
+ * Replaces the state and the genesis of a stopped run.
+ *
+ * @param gather writes the founder's new files into the given folder, and returns the new genesis
+ */
+export const changeStage = (folder: string, gather: (next: string) => Promise<Genesis>, wait?: AbortSignal) =>
+  withPeersStopped(
+    folder,
+    async () => {
+      const next = nextFolder(folder)
+      rmSync(next, { recursive: true, force: true })
+      mkdirSync(next, { recursive: true, mode: privateFolder })
+      const genesis = await gather(next)
+      await saveGenesis(runPaths(next).genesis, genesis)
+      await moveNextIn(folder)
+      return genesis
+    },
+    wait,
+  )
+
+/** Completes a change of stage that was interrupted. */
+export async function completeStage(folder: string): Promise<void> {
+  if (existsSync(runPaths(nextFolder(folder)).genesis))
+    await withPeersStopped(folder, () => moveNextIn(folder))
+}
+
+/** Every step may be repeated. The old genesis is archived after the old state, and replaced after the new state is in. */
+async function moveNextIn(folder: string): Promise<void> {
+  const [own, gathered] = [runPaths(folder), runPaths(nextFolder(folder))]
+  const [genesis, next] = [await loadGenesis(own.genesis), await loadGenesis(gathered.genesis)]
+  if (genesis === null || next?.handover === undefined) return
+  const archived = runPaths(stageFolder(folder, stageOf(genesis)))
+  if (!existsSync(archived.genesis)) {
+    const { version } = next.handover
+    await markFinished(own.checkpoints, version)
+    // A member may have trained on without the founder.
+    const abandoned = (await listVersions(own.checkpoints)).filter((one) => one.version > version)
+    const ofData = [own.corpus, own.fileList, own.validationSet]
+    const hasOtherData = next.data.content !== genesis.data.content
+    putAway(folder, genesis, [
+      ...peersIn(folder).flatMap(stateOf),
+      ...abandoned.map(({ path }) => path),
+      ...(hasOtherData ? ofData : []),
+      ...(abandoned.length > 0 ? [bestPath(own.checkpoints)] : []),
+    ])
+    mkdirSync(archived.root, { recursive: true, mode: privateFolder })
+    await writeFileAtomically(handoverMark(archived.root), [])
+    await writeFileAtomically(archived.genesis, [readFileSync(own.genesis)])
+  }
+  const ofPeers = namesIn(join(gathered.root, 'peers')).flatMap((name) =>
+    stateOf(peerPaths(gathered.root, name)),
+  )
+  const files = [...ofPeers, gathered.fileList, gathered.validationSet, gathered.genesis]
+  move(within(gathered.root, files), gathered.root, folder)
+  rmSync(gathered.root, { recursive: true, force: true })
+}
+
 /** Moves a member's folder on to a later stage. Of several peers that share it, the first does that for all. */
 export async function adoptStage(folder: string, next: Genesis, stop: AbortSignal): Promise<void> {
   const { genesis: path } = runPaths(folder)
@@ -145,6 +230,8 @@ export async function adoptStage(folder: string, next: Genesis, stop: AbortSigna
   try {
     const genesis = await loadGenesis(path)
     if (genesis !== null && compareStages(genesis, next) >= 0) return
+    if (genesis !== null && stageOf(genesis) >= (next.handover?.firstStage ?? Number.POSITIVE_INFINITY))
+      return void (await changeStage(folder, async () => next, stop))
     const change = () => {
       if (genesis !== null) archive(folder, genesis)
       return saveGenesis(path, next)
@@ -157,8 +244,9 @@ export async function adoptStage(folder: string, next: Genesis, stop: AbortSigna
 
 /** Brings back the previous stage if the next one never began, as after an error in the new data or a crash. */
 export async function restoreStage(folder: string): Promise<void> {
+  await completeStage(folder)
   const previous = previousStage(folder)
-  if (previous === null || existsSync(runPaths(folder).genesis)) return
+  if (previous === null || existsSync(runPaths(folder).genesis) || existsSync(handoverMark(previous))) return
   const models = await Promise.all([folder, previous].map((one) => listVersions(runPaths(one).checkpoints)))
   // Then the next stage did begin, and only its genesis is lost.
   if (models.every((versions) => versions.length > 0)) return
@@ -174,16 +262,4 @@ export async function archivedLedger(stage: string, peer: PeerId): Promise<Ledge
     .map((name) => peerPaths(stage, name))
     .find(({ replica }) => existsSync(replica) && readFileSync(replica, 'utf8').trim() === peer)
   return paths === undefined ? null : storedLedger(paths)
-}
-
-/** The ledger of a stopped replica, with all entries in its log; null if it has none. */
-export async function storedLedger({ journal, snapshots }: PeerPaths): Promise<LedgerState | null> {
-  const ledger = (await loadSnapshot(snapshots))?.snapshot.ledger
-  if (ledger === undefined) return null
-  const { log, held } = await ReplicaLog.open(journal, entryCodec)
-  await log.close()
-  const own = { base: held.base, log: held.entries }
-  return termAt(own, ledger.index) === ledger.term
-    ? entriesFrom(own, ledger.index + 1).reduce(applyEntry, ledger)
-    : ledger
 }

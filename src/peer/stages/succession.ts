@@ -1,4 +1,4 @@
-// A finished fine-tune continues on other data as a new stage: a run of its own that accepts the same certificates.
+// A later stage of a run has a genesis of its own, which the founder signs, and accepts the same certificates.
 // A run that the founder offers to its group is a stage too, but accepts only the group's certificates and its own.
 
 import { randomBytes } from 'node:crypto'

@@ -250,7 +250,7 @@ export type Report =
   /** A member pauses or continues, because of its user or else `forData`. Both the member and the leader report this. */
   | { readonly type: 'paused'; readonly member: string; readonly paused: boolean; readonly forData?: true }
   /** This peer has archived its stage of the run, and follows the others into a later one. */
-  | { readonly type: 'stage'; readonly stage: number }
+  | { readonly type: 'stage'; readonly stage: number; readonly version?: Version }
   /** From here on, the run ends by a different rule from the one in its file. */
   | { readonly type: 'stop-rule'; readonly stop: StopConfig }
   /** The recipe's settings as of ledger entry `index`, which lets views ignore outdated reports of a lagging peer. */

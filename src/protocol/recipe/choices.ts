@@ -30,12 +30,8 @@ export const trainsClassifier = (run: RunConfig, packing: { readonly labels?: tr
  * classifier's accuracy may improve while its loss rises, and the loss is misleading on examples that an
  * earlier stage trained on.
  */
-export const usesLastVersion = ({
-  run,
-  data,
-  continues,
-}: Pick<Genesis, 'run' | 'data' | 'continues'>): boolean =>
-  trainsClassifier(run, data.packing) || mayValidateOnTrained({ data, continues })
+export const usesLastVersion = (genesis: Pick<Genesis, 'run' | 'data' | 'continues' | 'handover'>): boolean =>
+  trainsClassifier(genesis.run, genesis.data.packing) || mayValidateOnTrained(genesis)
 
 /**
  * Whether the recipe tunes the outer step, which it can do only for delayed Nesterov with c = 0 and without fragments.

@@ -13,7 +13,13 @@ export interface EpochPlan {
   readonly steps: number
   /** The number of epochs that `epochs: auto` stands for. */
   readonly auto: number
+  /** The run's steps at epoch 0. It is not zero if the epochs of an earlier stage had another length. */
+  readonly from?: number
 }
+
+/** The epochs that a run has completed after this many local steps. */
+export const epochsAfter = (steps: number, plan: Omit<EpochPlan, 'auto'>): number =>
+  (steps - (plan.from ?? 0)) / plan.steps
 
 /**
  * A dataset of `oneEpoch` steps gets one epoch, and a quarter of it two. A classifier's accuracy still rises when its loss
@@ -72,5 +78,7 @@ export const epochCount = ({ epochs }: StopConfig, epochPlan: EpochPlan | undefi
 /** Converts the stop rule's epochs to local steps, summed over all workers. */
 export function stepsOfEpochs(stop: StopConfig, epochPlan: EpochPlan | undefined): number | undefined {
   const epochs = epochCount(stop, epochPlan)
-  return epochPlan === undefined || epochs === undefined ? undefined : Math.ceil(epochs * epochPlan.steps)
+  return epochPlan === undefined || epochs === undefined
+    ? undefined
+    : Math.ceil((epochPlan.from ?? 0) + epochs * epochPlan.steps)
 }

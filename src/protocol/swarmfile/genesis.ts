@@ -8,7 +8,7 @@ import { UserError } from '../../base/user-error.js'
 import { baseModelSchema, frozenBaseSchema } from './base-model.js'
 import { canonicalJson } from './canonical-json.js'
 import { chatFactsSchema } from './data-schema.js'
-import { isExternal, isLoop } from './external.js'
+import { isLoop } from './external.js'
 import { fittedKeys } from './fitted.js'
 import { planSchema } from './plan-schema.js'
 import { isPrivate } from './private.js'
@@ -153,7 +153,22 @@ const genesisSchema = z.strictObject({
   tensors: contentSchema
     .optional()
     .describe("Hash of the list of the model's tensors, if it is trained in another process."),
-  /** Set if the run follows another of the same founder: as its continuation on other data, or as an offer. */
+  /** Set if the stage goes on from the state of the one before it, and not just from its model. */
+  handover: z
+    .strictObject({
+      firstStage: count.describe('The stage in which the versions began to count.'),
+      version: z.int().nonnegative().describe('The version from which this stage goes on.'),
+      epochsFrom: z
+        .number()
+        .optional()
+        .describe("The run's steps at epoch 0, had all epochs been of this data."),
+      isValidationUnseen: z
+        .literal(true)
+        .optional()
+        .describe('Set if it keeps a validation set that is unseen.'),
+    })
+    .optional(),
+  /** Set if the run follows another of the same founder: as its continuation, or as an offer. */
   continues: z
     .strictObject({
       origin: contentSchema.describe('The id of the first stage.'),
@@ -211,10 +226,6 @@ export function runIdOf(genesis: Genesis, sha256: Sha256): RunId {
 export const originOf = (genesis: Genesis, sha256: Sha256): RunId =>
   genesis.continues === undefined ? runIdOf(genesis, sha256) : runId(genesis.continues.origin)
 
-/** A federated run takes new data without a new stage. */
-export const canHaveStages = ({ run, warmStart }: Genesis): boolean =>
-  warmStart !== undefined && run.membership === 'ticket' && !isPrivate(run) && !isExternal(run)
-
 export const stageOf = ({ continues }: Pick<Genesis, 'continues'>): number => continues?.stage ?? 1
 
 type Staged = Pick<Genesis, 'continues'>
@@ -231,8 +242,11 @@ export const isContinuation = (genesis: Staged): boolean => stageOf(genesis) > f
 export const mayValidateOnTrained = ({
   data: { heldOutBy },
   continues,
-}: Pick<Genesis, 'data' | 'continues'>): boolean =>
-  isContinuation({ continues }) && (heldOutBy === undefined || heldOutBy.isExtended === true)
+  handover,
+}: Pick<Genesis, 'data' | 'continues' | 'handover'>): boolean =>
+  isContinuation({ continues }) &&
+  !handover?.isValidationUnseen &&
+  (heldOutBy === undefined || heldOutBy.isExtended === true)
 
 /** Positive if `a` comes after `b`. An earlier run stays earlier, however many stages it gets. */
 export const compareStages = (a: Staged, b: Staged): number =>

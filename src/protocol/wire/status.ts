@@ -106,7 +106,9 @@ const knownVotersSchema = z.strictObject({
 const outlookSchema = exactly<EndForecast>()(
   z.strictObject({
     stop: stopSchema,
-    pass: z.strictObject({ steps: z.number().positive(), auto: whole }).optional(),
+    pass: z
+      .strictObject({ steps: z.number().positive(), auto: whole, from: z.number().optional() })
+      .optional(),
     elapsedMs: whole,
     leftMs: whole.nullable(),
     isEstimate: z.boolean(),

@@ -1,6 +1,6 @@
 // The progress of a run towards its stop rule, and what it is waiting for before it begins.
 
-import { epochCount } from '../../protocol/recipe/epochs.js'
+import { epochCount, epochsAfter } from '../../protocol/recipe/epochs.js'
 import type { PeerState } from './peer-state.js'
 import type { SwarmState } from './swarm-state.js'
 
@@ -19,7 +19,7 @@ export function progressOf(state: SwarmState): StopProgress | null {
   const minutes = minutesAt(state.nowMs ?? 0)
   const epochs = epochCount(stop, state.pass)
   const rules = [
-    ...(epochs && state.pass ? [rule(state.steps / state.pass.steps, epochs, 'passes')] : []),
+    ...(epochs && state.pass ? [rule(epochsAfter(state.steps, state.pass), epochs, 'passes')] : []),
     ...(stop.versions === undefined ? [] : [rule(state.version, stop.versions, 'versions')]),
     ...(stop.steps === undefined ? [] : [rule(Math.floor(state.steps), stop.steps, 'steps')]),
     ...(stop.tokens === undefined ? [] : [rule(state.steps * state.tokensPerStep, stop.tokens, 'tokens')]),

@@ -1,6 +1,7 @@
 // The summary printed at the end of a run.
 
 import { sum } from '../../base/statistics.js'
+import { epochsAfter } from '../../protocol/recipe/epochs.js'
 import { driftText, exactMatchText } from '../format/answers-text.js'
 import {
   bytes,
@@ -161,7 +162,7 @@ function runFacts(state: SwarmState): string[][] {
   const tokens = end === null || state.config?.model.kind === 'loop' ? '' : `, ${count(end.tokens)} ${read}`
   const steps = end?.steps ?? Math.floor(state.steps)
   const epochs =
-    state.pass === undefined ? '' : `, ${Number((steps / state.pass.steps).toPrecision(2))} epochs`
+    state.pass === undefined ? '' : `, ${Number(epochsAfter(steps, state.pass).toPrecision(2))} epochs`
   if (end === null && applied === 0) {
     // This is a worker's view: only the leader knows what became of its contributions.
     const known = state.peers.some(({ account }) => account !== null)

@@ -14,7 +14,7 @@ import { noteRound, stopRounds } from './rounds.js'
 /** Adds a record. If several peers report the same fact, it counts once. */
 export function applyRecord(history: History, record: PageRecord): void {
   // Versions start again from 0, and would pass for repetitions.
-  if (record.type === 'stage') Object.assign(history, emptyHistory())
+  if (record.type === 'stage' && record.version === undefined) Object.assign(history, emptyHistory())
   const ms = runningMs(history, record)
   if (record.type === 'note') {
     if (record.gone !== null) {

@@ -426,7 +426,7 @@ function withShard(state: LedgerState, before: Shard, after: Shard): LedgerState
 
 /**
  * The dataset record of an admitted machine. With a new or changed dataset, it takes over the progress of a machine of
- * its site that has the same revision. If there is none, the epochs count from zero.
+ * its site that has the same revision. If there is none, the epochs count from zero, except in a new stage.
  */
 function admittedSite(
   state: LedgerState,
@@ -434,11 +434,15 @@ function admittedSite(
   text: SiteDataset,
 ): LedgerSite {
   const known = state.members.get(peer)?.home
-  if (known?.text.revision === text.revision) return { ...known, text }
+  if (known?.text.revision === text.revision) {
+    const { keepsEpochs: _, ...same } = known
+    return { ...same, text }
+  }
   const mate = machinesOf(state, siteOf({ id: peer, through })).find(
     ({ home }) => home.text.revision === text.revision,
   )
-  return { steps: 0, ...mate?.home, text, ...(known && { changedAt: index }) }
+  const steps = known?.keepsEpochs ? (known.steps * text.passSteps) / known.text.passSteps : 0
+  return { steps, ...mate?.home, text, ...(known && { changedAt: index }) }
 }
 
 /** Changes the record of a site's dataset on every machine that has it. */

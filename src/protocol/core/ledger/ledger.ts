@@ -80,6 +80,8 @@ export interface Member {
 export interface LedgerSite extends SiteWork {
   /** The index of the entry at which the machine changed to this dataset. A site trains on its newest dataset. */
   readonly changedAt?: Index
+  /** Set until the machine has joined a stage that was handed over. Its epochs then count on, whatever its data is. */
+  readonly keepsEpochs?: true
   /** The first and the latest validation loss on this dataset. */
   readonly firstLoss?: number
   readonly loss?: number

@@ -1,0 +1,126 @@
+// The founder hands a stopped run over to its next stage, which has another genesis and goes on from the same state.
+// Afterwards the folder is resumed like any other.
+
+import { mkdir, readFile } from 'node:fs/promises'
+import { basename } from 'node:path'
+import { keysOf } from '../../base/records.js'
+import { isArray } from '../../base/tokens.js'
+import { UserError } from '../../base/user-error.js'
+import { keyPairOfIdentity } from '../../network/admission/signatures.js'
+import { handedOver, onOtherTokens } from '../../protocol/core/ledger/handover.js'
+import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
+import { epochsAfter } from '../../protocol/recipe/epochs.js'
+import { type Genesis, mayValidateOnTrained, stageOf } from '../../protocol/swarmfile/genesis.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
+import type { Dataset } from '../dataset/dataset.js'
+import { storeStreamFiles } from '../dataset/stream/known-stream.js'
+import { entryCodec } from '../durable-log.js'
+import { emptyDataset } from '../holder.js'
+import { withStopRule } from '../join/founding.js'
+import { withData } from '../join/stored-files.js'
+import { runFigures } from '../setup.js'
+import { writeFileAtomically } from '../store/atomic.js'
+import { ReplicaLog } from '../store/replica-log.js'
+import { peerPaths, runPaths } from '../store/run-paths.js'
+import { saveSnapshot } from '../store/snapshot.js'
+import { flattenedState } from '../upgrade/hierarchy.js'
+import { changeStage, peersIn } from './stage-folders.js'
+import { furthestReplica, type LastState, lastState } from './stored-replica.js'
+import { asNextStage } from './succession.js'
+
+/** What the next stage changes. Whatever its genesis says about the model and the outer optimizer has to stay. */
+export interface StageChange {
+  readonly genesis: Genesis
+  /** Set if the stage has other tokens. */
+  readonly dataset?: Dataset
+}
+
+/** The founder's name and key, if it is among the peers of a folder. */
+export async function founderIn(folder: string, { founder }: Genesis) {
+  for (const paths of peersIn(folder)) {
+    const key = await readFile(paths.key)
+    if (keyPairOfIdentity(key).id === founder) return { name: basename(paths.root), key }
+  }
+  return null
+}
+
+/**
+ * Begins the next stage. If the process is killed meanwhile, the folder has one of the two stages whole.
+ *
+ * @returns the new genesis
+ * @throws UserError if the folder lacks the founder or the run's state, or one of its peers is running
+ */
+export async function handOver(folder: string, previous: Genesis, change: StageChange): Promise<Genesis> {
+  const founder = await founderIn(folder, previous)
+  if (founder === null) throw cannotHandOver(folder, 'its founder', "do this in the founder's folder")
+  return changeStage(folder, async (next) => {
+    const { snapshot, close } = await stateIn(folder, previous)
+    try {
+      const { genesis, ledger } = await nextStage(folder, previous, snapshot.ledger, change)
+      const own = peerPaths(next, founder.name)
+      await mkdir(own.root, { recursive: true })
+      await saveSnapshot(own.snapshots, { ...snapshot, ledger })
+      await writeFileAtomically(own.replica, [new TextEncoder().encode(`${previous.founder}\n`)])
+      const { log } = await ReplicaLog.open(own.journal, entryCodec)
+      await log.persist({ term: ledger.term, vote: null, epoch: ledger.configuration.epoch }, [])
+      await log.close()
+      const { stream, tokens } = change.dataset ?? {}
+      if (stream && tokens && isArray(tokens.heldOut) && !isPrivate(genesis.run))
+        await storeStreamFiles(runPaths(next), { fileList: stream.fileList, heldOut: tokens.heldOut })
+      const { sign } = keyPairOfIdentity(founder.key)
+      return asNextStage(genesis, previous, sign, { revoked: keysOf(ledger.revoked) })
+    } finally {
+      await close()
+    }
+  })
+}
+
+async function stateIn(folder: string, genesis: Genesis): Promise<LastState> {
+  const flattened = await flattenedState(folder, genesis)
+  if (flattened !== null) return flattened
+  const replica = await furthestReplica(peersIn(folder))
+  if (replica !== null) return lastState(replica, genesis.run)
+  throw cannotHandOver(folder, "the run's state", "copy a replica's folder into its folder peers")
+}
+
+const cannotHandOver = (folder: string, lacks: string, remedy: string): UserError =>
+  new UserError(
+    'usage',
+    `the run in ${folder} cannot go on as a next stage, because that folder does not have ${lacks}`,
+    `${remedy}, or start a new run from its model with --from ${folder}`,
+  )
+
+/** If a step or an epoch gets another size, as many tokens and epochs remain as before. */
+async function nextStage(
+  folder: string,
+  previous: Genesis,
+  last: LedgerState,
+  { genesis: changed, dataset }: StageChange,
+): Promise<{ genesis: Genesis; ledger: LedgerState }> {
+  const ledger = handedOver(last, previous.founder)
+  const { version, steps } = ledger
+  const { continues: _, ...unsigned } = changed
+  const { firstStage = stageOf(previous), epochsFrom } = previous.handover ?? {}
+  const stop = last.stop ?? previous.run.stop
+  const begun = (handover: Partial<Genesis['handover']>, rule = stop): Genesis => ({
+    ...withStopRule(unsigned, rule),
+    stopOfFile: previous.stopOfFile ?? previous.run.stop,
+    handover: { firstStage, version, epochsFrom, ...handover },
+  })
+  if (dataset === undefined)
+    return { ledger, genesis: begun(mayValidateOnTrained(previous) ? {} : { isValidationUnseen: true }) }
+  // Each site has its own shard, and counts its own epochs.
+  if (isPrivate(previous.run)) return { ledger, genesis: begun({}) }
+  const run = withData(folder, previous)
+  const was = runFigures({ ...previous, run }, await emptyDataset(run, previous.data))
+  const is = runFigures({ ...changed, run: withData(folder, changed) }, dataset)
+  const tokens = stop.tokens && Math.round(stop.tokens + steps * (is.tokensPerStep - was.tokensPerStep))
+  const blockTokens = dataset.stream?.feed.blockTokens
+  return {
+    ledger: onOtherTokens(ledger, is.shardSizes, blockTokens && blockTokens / is.tokensPerStep),
+    genesis: begun(
+      { epochsFrom: steps - epochsAfter(steps, was.epochPlan!) * is.epochPlan!.steps },
+      { ...stop, ...(tokens && { tokens }) },
+    ),
+  }
+}

@@ -1,0 +1,79 @@
+// Finds out whether a dataset gives a stored run other tokens, and fits the run's next stage to them.
+
+import type { CorpusListener } from '../../data/corpus-source.js'
+import type { DataConfig } from '../../protocol/swarmfile/data-schema.js'
+import { isLoop } from '../../protocol/swarmfile/external.js'
+import { valuesBefore, withValues } from '../../protocol/swarmfile/fitted.js'
+import type { Genesis } from '../../protocol/swarmfile/genesis.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
+import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+import { predictionsOf } from '../../training/model/config.js'
+import { loadDataset } from '../dataset/dataset.js'
+import { checkShards } from '../dataset/fitted-run.js'
+import { canGrow } from '../dataset/packed-text.js'
+import { loadOwnText, revisionOf, unfitted, withoutIdentity } from '../dataset/site-dataset.js'
+import { portableRun } from '../join/founding.js'
+import { loadSiteKey } from '../join/site-key.js'
+import { withData } from '../join/stored-files.js'
+import { peerPaths, textsBeside } from '../store/run-paths.js'
+import { founderIn, type StageChange } from './handover.js'
+import { storedLedger } from './stored-replica.js'
+
+/**
+ * The change to a stage on this data; null if the data has the run's own tokens.
+ *
+ * @param data with the path of the dataset on this machine
+ * @throws UserError if it cannot be read
+ */
+export async function changeOfData(
+  folder: string,
+  genesis: Genesis,
+  data: DataConfig,
+  listener: CorpusListener,
+): Promise<StageChange | null> {
+  if (isLoop(genesis.run)) return null
+  const run = withData(folder, genesis, data)
+  if (isPrivate(run)) return changeOfOwnData(folder, genesis, run, listener)
+  const written = withValues(genesis.run, genesis.written)
+  // Rows of conversations are fitted anew, but a model with a table of positions keeps its context.
+  const context = canGrow(run.model) ? (written.model.context ?? null) : predictionsOf(run.model)
+  const toFit = withValues(run, { 'inner.batch': written.inner.batch, 'model.context': context })
+  const load = (mayStream: boolean) =>
+    loadDataset(toFit, data.corpus, listener, { texts: textsBeside(folder), mayStream })
+  const dataset = await load(true)
+  const { manifest, rowsPerStep } = dataset
+  const { content, stream, trainTokens } = genesis.data
+  // What would be streamed in a new run may be what this one has read whole.
+  const mayBeSame = manifest.stream && !stream && manifest.stream.tokens < 2 * trainTokens
+  const whole = mayBeSame ? await load(false).catch(() => dataset) : dataset
+  if (whole.manifest.content === content) return null
+  if (manifest.stream === undefined) checkShards(dataset, run.data.shards)
+  const { packing } = manifest
+  const fitted = withValues(
+    { ...genesis.run, data: portableRun(run).data },
+    packing === undefined
+      ? { ...(run.inner.split && { 'inner.split': false }) }
+      : { 'inner.batch': rowsPerStep, ...(canGrow(run.model) && { 'model.context': packing.context }) },
+  )
+  const { reading: _, ...kept } = genesis
+  return {
+    dataset,
+    genesis: { ...kept, run: fitted, written: valuesBefore(written, fitted), data: manifest },
+  }
+}
+
+/** In a federated run, the founder's own dataset decides. Only its ledger knows which one that was. */
+async function changeOfOwnData(
+  folder: string,
+  genesis: Genesis,
+  run: RunConfig,
+  listener: CorpusListener,
+): Promise<StageChange | null> {
+  const founder = await founderIn(folder, genesis)
+  if (founder === null) return null
+  const paths = peerPaths(folder, founder.name)
+  const { dataset } = await loadOwnText(unfitted(run, genesis), listener, textsBeside(folder))
+  const known = (await storedLedger(paths))?.members.get(genesis.founder)?.home?.text.revision
+  if (known === revisionOf(dataset.manifest, await loadSiteKey(paths, founder.key))) return null
+  return { dataset, genesis: { ...genesis, data: withoutIdentity(dataset.manifest) } }
+}

@@ -1,0 +1,56 @@
+// The ledger with which a stage goes on from the one before it. Like a forced recovery, it has a single voter, and its
+// indexes, terms and versions continue. So the history, the checkpoints and the stop rule span all stages.
+
+import type { PeerId } from '../../../base/ids.js'
+import { sum } from '../../../base/statistics.js'
+import { applyEntry } from './apply-entry.js'
+import { consumedSteps, type LedgerState, type Member, type Shard } from './ledger.js'
+
+/** Open rounds expire, and all members are absent until they join again. The new genesis has the stop rule. */
+export function handedOver(last: LedgerState, founder: PeerId): LedgerState {
+  const { stop: _, ...ledger } = [...last.open.values()].reduce(
+    (before, { id: assignment, worker }) =>
+      applyEntry(before, {
+        ...{ kind: 'expire', assignment, worker, reason: 'its stage has ended' },
+        ...{ index: before.index + 1, term: before.term },
+      }),
+    last,
+  )
+  const { index, configuration, members } = ledger
+  const absent = ({ batch: _, paused: __, ahead: ___, ...member }: Member): Member => ({
+    ...member,
+    ...(member.present && { evictedAt: index }),
+    ...(member.home && { home: { ...member.home, keepsEpochs: true } }),
+    present: false,
+    replica: false,
+  })
+  return {
+    ...ledger,
+    leader: null,
+    finished: null,
+    configuration: { voters: [founder], next: null, index, epoch: configuration.epoch },
+    replicasAt: index,
+    members: members.map(absent),
+  }
+}
+
+/**
+ * Puts a stage on other tokens. Its shards keep their positions, because the learning rate follows from those. Losses on
+ * another validation set cannot be compared, so there is no best version yet.
+ *
+ * @param blockSteps the steps in a block, if the tokens are streamed. Each shard then reads from its beginning.
+ */
+export function onOtherTokens(
+  ledger: LedgerState,
+  sizes: readonly number[],
+  blockSteps?: number,
+): LedgerState {
+  const consumed = ledger.shards.map(consumedSteps)
+  const shards = sizes.map((size, i): Shard => {
+    const reserved = Math.ceil(consumed.length === sizes.length ? consumed[i] : sum(consumed) / sizes.length)
+    const cursor = blockSteps && { block: Math.floor(reserved / blockSteps), places: [] }
+    return { size, reserved, returned: [], ...(cursor && { cursor }) }
+  })
+  const { best: _, ...validation } = ledger.validation
+  return { ...ledger, shards, validation, members: ledger.members.map(({ shard: _, ...member }) => member) }
+}
