@@ -91,8 +91,8 @@ export const isPattern = (corpus: string): boolean =>
   !existsSync(corpus) && isDynamicPattern(patternOf(corpus))
 
 /** Backslashes separate folders on Windows; elsewhere they escape the next character. */
-export const patternOf = (corpus: string, platform: NodeJS.Platform = process.platform): string =>
-  platform === 'win32' ? corpus.replaceAll('\\', '/') : corpus
+export const patternOf = (corpus: string): string =>
+  process.platform === 'win32' ? corpus.replaceAll('\\', '/') : corpus
 
 /** Files examined concurrently: enough to keep a disk busy. */
 const atOnce = 32

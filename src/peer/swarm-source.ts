@@ -14,9 +14,9 @@ import { type Checks, validated } from '../protocol/swarmfile/parse.js'
 import type { SwarmFile } from '../protocol/swarmfile/schema.js'
 import { group } from '../protocol/swarmfile/unvalidated.js'
 
-/** Reads and checks the swarm file at `path`, and applies `assignments`. @param more see `parseSwarmFile` */
-export const readSwarmFile = (path: string, assignments: readonly string[], more?: Checks): SwarmFile =>
-  swarmIn(openSwarmFile(path), assignments, more)
+/** Reads and checks the swarm file at `path`, and applies `assignments`. */
+export const readSwarmFile = (path: string, assignments: readonly string[]): SwarmFile =>
+  swarmIn(openSwarmFile(path), assignments)
 
 /** Reads and parses the swarm file at `path`, without checking its values. @throws UserError */
 export function openSwarmFile(path: string): SwarmDocument {

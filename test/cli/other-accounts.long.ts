@@ -1,7 +1,7 @@
 // What other accounts of a machine can reach through skein's processes: their command lines, and Node's debugger.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { type Running, Workplace } from './processes.js'
+import { endlessToy, onLoopback, type Running, Workplace } from './processes.js'
 
 /** The command lines of a process and of its children. */
 function commandLines({ process: { pid } }: Running): string {
@@ -11,20 +11,13 @@ function commandLines({ process: { pid } }: Running): string {
 
 describe("Other accounts on a peer's machine", () => {
   const place = new Workplace()
-  const local = ['--listen', '127.0.0.1', '--threads', '1', '--json']
-  const sets = [
-    'run.model.kind=quadratic',
-    'run.stop={versions: 1000000}',
-    'devices.secondsPerStep=[0.25]',
-    'run.localSteps=4',
-  ]
   let founder: Running
   let ticket: string
 
   before(async function () {
     if (process.platform === 'win32') this.skip()
     const file = place.swarm(['anser'])
-    founder = place.start('up', file, '--out', 'run', ...local, ...sets.flatMap((one) => ['--set', one]))
+    founder = place.start('up', file, '--out', 'run', ...onLoopback, ...endlessToy)
     await founder.shows('"type":"applied"')
     ticket = (await place.run('ticket', 'run', '--group')).stdout.trim()
   })
@@ -46,7 +39,7 @@ describe("Other accounts on a peer's machine", () => {
         name,
         '--role',
         'worker',
-        ...local,
+        ...onLoopback,
       )
       await guest.shows('"type":"run-started"')
       const listed = commandLines(guest)

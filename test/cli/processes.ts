@@ -15,6 +15,16 @@ export const withFakes = script('./fixtures/skein-with-fakes.js')
 /** The fake that `up` forks instead of a real peer. */
 export const fakePeer = script('./fixtures/fake-peer.js')
 
+/** Options for a peer that listens only on this machine, and prints its records. */
+export const onLoopback = ['--listen', '127.0.0.1', '--threads', '1', '--json']
+/** Options for a run that costs almost nothing, makes a version every second, and does not end. */
+export const endlessToy = [
+  'run.model.kind=quadratic',
+  'run.stop={versions: 1000000}',
+  'devices.secondsPerStep=[0.25]',
+  'run.localSteps=4',
+].flatMap((one) => ['--set', one])
+
 export interface Ended {
   readonly code: number | null
   readonly stdout: string

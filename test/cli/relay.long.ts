@@ -4,29 +4,13 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePorts } from '../../src/lab/faults/ports.js'
 import { readTicket, writeTicket } from '../../src/protocol/wire/ticket.js'
-import { type Running, Workplace } from './processes.js'
+import { endlessToy, onLoopback, type Running, Workplace } from './processes.js'
 
 describe('skein relay', () => {
   const place = new Workplace()
-  const local = ['--listen', '127.0.0.1', '--threads', '1', '--json']
-  const sets = [
-    'run.model.kind=quadratic',
-    'run.stop={versions: 1000000}',
-    'devices.secondsPerStep=[0.25]',
-    'run.localSteps=4',
-  ]
   const file = place.swarm(['anser'])
   const found = (out: string, relay: string) =>
-    place.start(
-      'up',
-      file,
-      '--out',
-      out,
-      '--relay',
-      relay,
-      ...local,
-      ...sets.flatMap((one) => ['--set', one]),
-    )
+    place.start('up', file, '--out', out, '--relay', relay, ...onLoopback, ...endlessToy)
   let relay: Running
   let address: string
 
@@ -69,7 +53,7 @@ describe('skein relay', () => {
         name,
         '--out',
         name,
-        ...local,
+        ...onLoopback,
       )
       await friend.shows('"type":"run-started"')
     }

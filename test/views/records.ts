@@ -1,6 +1,6 @@
 // Generated records of a short run with three peers, and the resulting state.
 
-import { assignmentId, hash, peerId, runId } from '../../src/base/ids.js'
+import { assignmentId, peerId, runId } from '../../src/base/ids.js'
 import type { EndForecast, EventRecord, Report, Tuned } from '../../src/protocol/core/reports.js'
 import { runSchema } from '../../src/protocol/swarmfile/run-schema.js'
 import { afterRecord } from '../../src/views/state/fold.js'
@@ -225,9 +225,6 @@ export function endRecords(): EventRecord[] {
     }),
   ]
 }
-
-export const digest = (second: number, peer: string, version: number): EventRecord =>
-  at(second, peer, { type: 'digest', version, digest: hash('d'), stateDigest: null })
 
 export const stateAfter = (records: readonly EventRecord[], from: SwarmState = unseenSwarm()): SwarmState =>
   records.reduce(afterRecord, from)

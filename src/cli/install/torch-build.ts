@@ -86,8 +86,8 @@ export function chooseBuild(
 export const isOutdated = (build: string): boolean => /^(cu1(1\d|2[^6])|rocm([1-6]\.|7\.[01]$))/.test(build)
 
 /** Whether the kernels of flash-linear-attention are an option. */
-export const isCudaOnLinux = (build: string, platform = process.platform): boolean =>
-  platform === 'linux' && (build === PYPI || build.startsWith('cu'))
+export const isCudaOnLinux = (build: string): boolean =>
+  process.platform === 'linux' && (build === PYPI || build.startsWith('cu'))
 
 /** Null for pip's usual index, which may be the user's mirror. */
 export const indexOf = (build: string): string | null =>

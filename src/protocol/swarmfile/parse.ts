@@ -15,19 +15,17 @@ export type Checks = (file: SwarmFile) => readonly Problem[]
 /**
  * Parses `text` with defaults and `--set` assignments applied. `source` names the file in messages.
  * Throws a `UserError` of kind `config` that lists every problem with its line.
- *
- * @param extraChecks further requirements of the intended use
  */
-export function parseSwarmFile(
-  text: string,
-  source: string,
-  assignments: readonly string[] = [],
-  extraChecks: Checks = () => [],
-): SwarmFile {
-  return validated(new SwarmDocument(text, source, assignments), extraChecks)
+export function parseSwarmFile(text: string, source: string, assignments: readonly string[] = []): SwarmFile {
+  return validated(new SwarmDocument(text, source, assignments))
 }
 
-/** The configuration that a document describes. @throws UserError as `parseSwarmFile` does */
+/**
+ * The configuration that a document describes.
+ *
+ * @param extraChecks further requirements of the intended use
+ * @throws UserError as `parseSwarmFile` does
+ */
 export function validated(document: SwarmDocument, extraChecks: Checks = () => []): SwarmFile {
   if (document.value.sweep !== undefined) throw sweepError(document.source)
   const { swarm, problems } = checked(document.value)

@@ -234,5 +234,4 @@ export const runSchema = z.strictObject({
 })
 
 export type OuterConfig = z.infer<typeof outerSchema>
-export type CompressionConfig = z.infer<typeof compressionSchema>
 export type RunConfig = z.infer<typeof runSchema>

@@ -282,7 +282,8 @@ const html = (style: string, script: string): string => `<!doctype html>
  *
  * @throws UserError if the page was not built
  */
-function pageFile(folder = fileURLToPath(new URL('dist/page', packageRoot))): PageFile {
+function pageFile(): PageFile {
+  const folder = fileURLToPath(new URL('dist/page', packageRoot))
   const built = (name: string): string => {
     const path = join(folder, name)
     if (existsSync(path)) return readFileSync(path, 'utf8')

@@ -6,7 +6,6 @@ import { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { QuadraticTask } from '../../../src/lab/simulator/toy-trainer.js'
 import type { Entry, EntryOf } from '../../../src/protocol/core/ledger/entries.js'
 import { memberOf } from '../../../src/protocol/core/ledger/ledger.js'
-import type { Message } from '../../../src/protocol/core/messages.js'
 import { type RunConfig, runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 
 type RunInput = Parameters<typeof runSchema.parse>[0]
@@ -73,18 +72,6 @@ export function votersOf({ invariants: { ledger } }: SimulatedSwarm): readonly s
 /** A trace that appends every line to `lines`. */
 export function record(lines: TraceLine[]): (line: TraceLine) => void {
   return (line) => lines.push(line)
-}
-
-export function messagesTo<Type extends Message['type']>(
-  lines: readonly TraceLine[],
-  peer: string,
-  type: Type,
-): Extract<Message, { type: Type }>[] {
-  return lines.flatMap((line) =>
-    line.peer === peer && line.event.type === 'message' && line.event.message.type === type
-      ? [line.event.message as Extract<Message, { type: Type }>]
-      : [],
-  )
 }
 
 /** How each peer ended; null if it is still running. */
