@@ -296,7 +296,9 @@ async function copiesAmong(
     }
   }
   const keyOf = ({ name, bytes }: DataFile) => `${basename(name)} ${bytes}`
-  const packed = files.filter(({ isPacked }) => isPacked)
+  const counts = new Map<string, number>()
+  for (const file of files) counts.set(keyOf(file), (counts.get(keyOf(file)) ?? 0) + 1)
+  const packed = files.filter((file) => file.isPacked && counts.get(keyOf(file))! > 1)
   const keys = new Set(packed.map(keyOf))
   const seen = new Set<string>()
   const loose = files.filter((file) => !file.isPacked && keys.has(keyOf(file)))

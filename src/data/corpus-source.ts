@@ -102,7 +102,7 @@ export function documentReader(
     documentsOf(file, {
       ...reading,
       template: reading.template ?? usual,
-      checksExport: reading.template !== undefined && !isForEvaluation,
+      checksExport: reading.template !== undefined && reading.found !== undefined && !isForEvaluation,
       ...{ tokenizer, pair, speaker, noise, isForTokenizer },
     })
 }

@@ -74,15 +74,6 @@ export async function readCorpus(
   return { ...text, heldOut: own, source: named.corpus, revision, found, holdsOutByHash: true }
 }
 
-/** Reads only the validation files of a corpus. @throws UserError as `openCorpus` does */
-export const readValidationFiles = (
-  { heldOut, documents }: CorpusSource,
-  named: Named,
-  found: CorpusStats,
-  reading?: CorpusListener['reading'],
-): Promise<CollectedText> =>
-  textOf({ files: withProgress(spreadWithinLimit(heldOut), reading), documents, found }, named)
-
 /** Limits the validation text that is read. Every peer reads it at startup, and keeps only a sample of so much. */
 const maxValidationBytes = 2 ** 28
 
@@ -165,10 +156,7 @@ function withProgress(files: readonly DataFile[], reading: CorpusListener['readi
   })
 }
 
-/**
- * Above this size, a run reads only the shards it needs. Training a tokenizer or judging a model needs no
- * more text.
- */
+/** Above this size, a run streams its dataset. Training a tokenizer or judging a model needs no more text. */
 const maxBytes = 2 ** 30
 
 /** As many files as stay within the size limit, but at least one. */

@@ -54,6 +54,8 @@ export interface DataFile {
   readonly isOptional?: boolean
   /** Set if it comes from an archive in a folder. */
   readonly isPacked?: boolean
+  /** Its name in the archive that holds it. */
+  readonly member?: string
   /** For a workbook: the only sheet to read. */
   readonly sheet?: string
   /** Reads all bytes from `start` up to `end`, which must not exceed the size. @throws UserError */

@@ -85,6 +85,6 @@ function differingFacts(mine: DataManifest, run: DataManifest): string | null {
   if (mine.heldOutTokens !== run.heldOutTokens) {
     return `${mine.heldOutTokens} tokens are held out here and ${run.heldOutTokens} there`
   }
-  if (mine.content === run.content && mine.byShards?.heldOut === run.byShards?.heldOut) return null
+  if (mine.content === run.content) return null
   return `same length, but different text (${mine.content.slice(0, 12)} here, ${run.content.slice(0, 12)} there)`
 }

@@ -73,21 +73,20 @@ interface PartFacts {
   readonly source: string
   readonly found: CorpusStats
   readonly bytes: number
-  /** Tokens to show; by default the first of the validation set. */
-  readonly example?: TokenArray
+  /** Some of its training tokens. */
+  readonly sample: TokenArray
 }
 
-/** Summarises a corpus that is not read as a whole, judging by the part that was. */
+/** Summarises a streamed dataset by the part that was read. */
 export function summarizePart(
-  { source, found, bytes, example: shown }: PartFacts,
+  { source, found, bytes, sample }: PartFacts,
   tokenizer: Tokenizer,
   split: Split,
   files: Files,
 ): CorpusSummary {
-  const heldOut = openTokens(split.heldOut)
-  const unknown = unknownIn(heldOut, tokenizer)
-  const example = exampleText(tokenizer, shown ?? heldOut.subarray(0, exampleTokens))
-  const facts = factsOf(found, split, unknown, heldOut)
+  const unknown = unknownIn(sample, tokenizer)
+  const example = exampleText(tokenizer, sample)
+  const facts = factsOf(found, split, unknown, sample)
   return {
     source,
     ...facts,

@@ -109,21 +109,12 @@ function encoded(
   return hasWideTokens(tokens) === isWide ? tokens : tokensFrom(isWide, tokens)
 }
 
-/** Tokenizes a document with marks, at four bytes per token. */
-export function* markedTokens(
-  text: Uint8Array,
-  tokenizer: Tokenizer,
-  isApart: boolean,
-): Generator<TokenArray> {
-  const endOfText = isApart ? null : tokenizer.endOfText
-  const end = endOfText === null ? text.length : withoutLastNewlines(text, 0, text.length)
-  let continues = false
-  for (const { piece, ...part } of learnedPieces(text, 0, end, true)) {
-    const tokens = encoded(tokenizer, piece, { ...part, isWide: true, continues })
-    yield isApart && !continues ? withStartMark(tokens) : tokens
-    continues = true
-  }
-  if (endOfText !== null) yield tokensFrom(true, [endOfText])
+/** Tokenizes a conversation, which is a document with marks. */
+export function markedTokens(text: Uint8Array, tokenizer: Tokenizer): TokenArray {
+  const parts = [...learnedPieces(text, 0, text.length, true)].map(({ piece, ...part }, i) => [
+    ...encoded(tokenizer, piece, { ...part, isWide: true, continues: i > 0 }),
+  ])
+  return withStartMark(Int32Array.from(parts.flat()))
 }
 
 /** Collects tokens in shared memory, so that threads need no copy. */

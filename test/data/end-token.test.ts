@@ -11,16 +11,14 @@ const mention = 'GPT-2 ends a text with <|endoftext|> and begins the next one.'
 const templated = 'Hello.<|endoftext|>Hello to you.<|endoftext|>'
 const repeated = (text: string) => Array.from({ length: 600 }, (_, i) => `${i}: ${text}`)
 
-async function loaded(path: string, set: readonly string[]): Promise<number[]> {
-  const { run } = readSwarmFile('solo', ['run.data.tokenizer=gpt2', 'run.data.shards=1', ...set])
-  const { tokens, ensureShard } = await loadDataset(run, path)
-  await ensureShard?.(0, () => [])
+async function loaded(path: string): Promise<number[]> {
+  const { run } = readSwarmFile('solo', ['run.data.tokenizer=gpt2', 'run.data.shards=1'])
+  const { tokens } = await loadDataset(run, path)
   return [...openTokens(tokens.train).subarray(0, 2_000)]
 }
 
 const readers = {
-  'as a whole': (path: string) => loaded(path, []),
-  'in parts': (path: string) => loaded(path, ['run.data.tokens=4000']),
+  'as a whole': (path: string) => loaded(path),
   'as a stream': async (path: string) => (await openStream(path, { tokenizer: gpt2() })).allTokens(),
 }
 

@@ -1,7 +1,7 @@
 // Real peers of a federated run. A marked sentence is in each text, and is searched for wherever it must not be.
 
 import assert from 'node:assert/strict'
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, linkSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { openTokens } from '../../src/base/node/token-file.js'
 import { nameOfTokens } from '../../src/data/manifest.js'
@@ -130,6 +130,45 @@ describe('A federated run', () => {
         for (const secret of secrets) assert.ok(!bytes.includes(secret), `${place} has ${secret}`)
       assert.ok(peers[at].of('text')[0].example.includes(marks[name]))
     }
+  })
+
+  it('streams datasets of over 1 GiB, and keeps their tokens, names and cursors at their sites', async () => {
+    // Links make a large folder of one small file.
+    for (const name of ['anser', 'branta'] as const) {
+      const [file, folder] = [texts[name], nest.folder(`heap-of-${name}`)]
+      const content = `${readFileSync(file, 'utf8').trim()}\n`
+      writeFileSync(file, content.repeat(Math.ceil(2 ** 22 / content.length)))
+      mkdirSync(folder)
+      for (let i = 0; i <= 2 ** 8; i++) linkSync(file, join(folder, `${i}-${basename(file)}`))
+      texts[name] = folder
+    }
+    const swarm = swarmOf({ at: 'home' }, { startPeers: 2, replicas: 1, stop: { epochs: 1 } })
+    const anser = found(swarm)
+    const contributes = (worker: Name, after = 0) =>
+      anser.next('applied', (one) => one.worker === worker && one.version > after)
+    const first = await joined(anser, 'branta')
+    await Promise.all([contributes('anser', 3), contributes('branta', 3)])
+    await first.stop()
+    const own = peerPaths(nest.folder('branta'), 'branta')
+    const cursors = readFileSync(own.cursors, 'utf8')
+    const resumed = await joined(anser, 'branta', { resume: true })
+    const { assignment } = await resumed.next('contributed')
+    await anser.next('applied', (one) => one.assignment === assignment)
+    await Promise.all([resumed.stop(), anser.stop()])
+    assert.ok(readFileSync(own.cursors, 'utf8').startsWith(cursors))
+    for (const [name, peer, other] of [
+      ['anser', anser, 'branta'],
+      ['branta', resumed, 'anser'],
+    ] as const) {
+      assert.ok(
+        peer.of('text')[0].isPart && formsOf(marks[name]).some((form) => filesOf(name).includes(form)),
+      )
+      const shown = Buffer.from(JSON.stringify(peer.records.filter(({ isPrivate }) => !isPrivate)))
+      for (const bytes of [traffic(), filesOf(other), shown])
+        for (const secret of [...formsOf(marks[name]), `-of-${name}`]) assert.ok(!bytes.includes(secret))
+    }
+    assert.ok(traffic().includes('assignment'))
+    for (const word of ['bookmark', 'cursor', 'blockTokens']) assert.ok(!traffic().includes(word), word)
   })
 
   it('differs in this from a run with a common text, in which the search finds the sentence', async () => {

@@ -110,12 +110,7 @@ export function addData(program: Command, { io }: CommandContext): void {
         })
         if (look !== null && dataset.tokens.masksPrompts) {
           const next = await suggestedRun(trained, place)
-          look = withTooLong(
-            look,
-            fitConversations(next, dataset.tokens, dataset.ensureShard === undefined),
-            next,
-            false,
-          )
+          look = withTooLong(look, fitConversations(next, dataset.tokens, dataset.sample), next, false)
         }
         if (options.tokens !== undefined) shown = exampleTokens(dataset, options.tokens)
       } finally {

@@ -40,8 +40,8 @@ export function exampleTokens(dataset: Dataset, number: number): ShownToken[] {
   )
 }
 
-function* examplesIn({ tokens: { train, heldOut, masksPrompts }, ensureShard, stream }: Dataset) {
-  for (const part of (ensureShard ?? stream) === undefined ? [train, heldOut] : [heldOut]) {
+function* examplesIn({ tokens: { train, heldOut, masksPrompts }, stream }: Dataset) {
+  for (const part of stream === undefined ? [train, heldOut] : [heldOut]) {
     const tokens = openTokens(part)
     if (masksPrompts)
       for (const one of sequencesIn(tokens, LONGEST_CONVERSATION)) yield tokensOfSequence(tokens, one)

@@ -1,6 +1,7 @@
 // Turns a conversation into documents for a certain model, and accounts for all that is not learned.
 
 import { memoized } from '../../base/memoized.js'
+import { sum } from '../../base/statistics.js'
 import type { CorpusStats } from '../corpus-stats.js'
 import { exampleHash } from '../example-hash.js'
 import { type DocumentPart, markedDocument } from '../formats/document.js'
@@ -70,7 +71,14 @@ function documentsToLearn(
     calls?.map((call) => call.function),
   ])
   const hash = exampleHash(JSON.stringify(said))
-  return texts.map((bytes) => ({ starts: true, bytes, isMarked: true, hash }))
+  const all = sum(given.messages.map(({ content }) => Buffer.byteLength(content) + 1))
+  return texts.map((bytes, i) => ({
+    starts: true,
+    bytes,
+    isMarked: true,
+    hash,
+    fileBytes: i === texts.length - 1 ? all : 0,
+  }))
 }
 
 /** Finds a special token in the messages. In an answer, the template's ending counts too, as it stops generation. */

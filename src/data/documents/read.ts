@@ -3,6 +3,7 @@ import { quoted } from '../chat/values.js'
 import type { CorpusStats } from '../corpus-stats.js'
 import { MissingColumn } from '../data-error.js'
 import type { DataFile, DocumentKind } from '../data-file.js'
+import { isCompressed } from '../formats/bytes.js'
 import type { Rows } from '../formats/document.js'
 import type { Records } from '../formats/records.js'
 import { damaged, resave, Unreadable, wholeOf } from './unreadable.js'
@@ -119,14 +120,15 @@ const unpack = 'unpack it into a folder, and use that folder'
 export async function filesIn(file: DataFile): Promise<readonly DataFile[]> {
   const { Archive } = await import('./archive.js')
   try {
-    const archive = await Archive.open(file, unpack)
-    const files: DataFile[] = []
-    for (const name of archive.names.filter((one) => !/(^|\/)(\.[^./]|__MACOSX\/)/.test(one))) {
-      const content = await archive.read(name)
-      const read = async (start: number, end: number) => new Uint8Array(content.subarray(start, end))
-      files.push({ name: `${file.name}/${name}`, bytes: content.length, changed: file.changed, read })
-    }
-    return files
+    const archive = await (isCompressed(file.name) ? Archive.open(file) : Archive.onDisk(file, unpack))
+    return archive.names
+      .filter((member) => !/(^|\/)(\.[^./]|__MACOSX\/)/.test(member))
+      .map((member) => ({
+        name: `${file.name}/${member}`,
+        member,
+        changed: file.changed,
+        ...archive.file(member),
+      }))
   } catch (error) {
     throw damaged(file.name, described.zip, error)
   }

@@ -62,13 +62,13 @@ export const damaged = (path: string, what: string, cause: unknown): Error =>
       )
 
 /** @throws Unreadable beyond the limit */
-export async function wholeOf(file: DataFile, remedy?: string): Promise<Buffer> {
-  if (file.bytes > maxUnpackedBytes) throw tooLarge(file.name, remedy)
+export async function wholeOf(file: DataFile): Promise<Buffer> {
+  if (file.bytes > maxUnpackedBytes) throw tooLarge(file.name)
   const pieces: Uint8Array[] = []
   let length = 0
   for await (const piece of openBytes(file)) {
     length += piece.length
-    if (length > maxUnpackedBytes) throw tooLarge(file.name, remedy)
+    if (length > maxUnpackedBytes) throw tooLarge(file.name)
     pieces.push(piece)
   }
   return Buffer.concat(pieces)

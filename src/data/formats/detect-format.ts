@@ -117,12 +117,3 @@ function hasRecords(text: string): boolean {
 
 /** Whether it can be read starting at any line. */
 export const isLineBased = ({ kind }: FileFormat): boolean => kind === 'text' || kind === 'json-lines'
-
-/** Whether sections of it can be read without what precedes them. */
-export async function isSplittable(file: DataFile, form: FileFormat): Promise<boolean> {
-  const head = await file.read(0, Math.min(file.bytes, 1_000))
-  if (compressionOf(head) !== null) return false
-  if (form.kind === 'parquet' || form.kind === 'json-list') return true
-  const { encoding } = byteOrderMarkOf(head)
-  return isLineBased(form) && (encoding === null || encoding === 'utf-8')
-}

@@ -19,6 +19,9 @@ const fileSchema = z.strictObject({
   path: z.string().refine((path) => !path.split(/[/\\]/).includes('..')),
   bytes: z.int().nonnegative(),
   access: accessSchema,
+  /** Set if only this file of an archive is meant, or this sheet of a workbook. */
+  member: z.string().optional(),
+  sheet: z.string().optional(),
   /** A hash of its first bytes. Some local files have one, by which a copy of the dataset is recognized. */
   head: z.string().optional(),
 })

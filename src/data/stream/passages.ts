@@ -1,4 +1,5 @@
-// Turns a section of a file into passages: some thousands of tokens each, of whole documents if these are short.
+// Turns a section of a file into passages: some thousands of tokens each, of whole documents if these are short. In a
+// dataset of conversations, each is a passage, so that a row mixes those of many sections.
 //
 // Every machine divides a section in the same way, and can skip passages without tokenizing them.
 
@@ -10,7 +11,7 @@ import type { DocumentStream } from '../formats/document.js'
 import type { Reading } from '../formats/documents.js'
 import { idLayoutOf, idsBetween } from '../formats/token-files.js'
 import { plainTokens } from '../special-tokens.js'
-import { breakBefore, joined, withoutLastNewlines } from '../tokenize.js'
+import { breakBefore, joined, markedTokens, withoutLastNewlines, withStartMark } from '../tokenize.js'
 import { needsWide, type Tokenizer } from '../tokenizer.js'
 import type { ListedFile } from './file-list.js'
 import {
@@ -36,7 +37,7 @@ export class UnfitDataset extends UserError {
 export class HasConversations extends UnfitDataset {
   constructor(name: string) {
     super(
-      `${name} has conversations, which cannot be mixed with a streamed dataset`,
+      `${name} has conversations, but they cannot join a mixture of sources, or a stream that began as plain text`,
       'choose only the files with conversations, or only the others',
     )
   }
@@ -47,6 +48,8 @@ export interface SourceReading {
   readonly reading: Reading
   readonly documents: CorpusSource['documents']
   readonly ids?: string
+  /** Whether the dataset has conversations, so that all documents are kept apart. */
+  readonly isApart?: boolean
   /** @throws UserError if the file is gone */
   readonly open: (file: ListedFile) => Promise<DataFile>
 }
@@ -57,6 +60,7 @@ export function passageReader({
   reading,
   documents,
   ids,
+  isApart = false,
   open,
 }: SourceReading): (section: Section) => Passages {
   /** By name and size, as a repaired file has to be examined again. */
@@ -68,7 +72,7 @@ export function passageReader({
     const known = examined.get(key) ?? (await examineFile(file, reading.column))
     if (section.file.access !== 'whole') examined.set(key, known)
     const read = documentsOfSection(section, file, known, (one, part) => documents(one, { ...reading, part }))
-    yield* passagesOfText(read, file.name, tokenizer)
+    yield* passagesOfText(read, file.name, tokenizer, isApart)
   }
 }
 
@@ -80,17 +84,18 @@ interface Text {
   readonly continues: boolean
   readonly ends: boolean
   readonly isQuoting: boolean
+  readonly isMarked?: boolean
 }
 
 /** Divides long documents at places that do not depend on the parts in which they arrive. */
-async function* textsOf(documents: DocumentStream, name: string): AsyncGenerator<Text> {
+async function* textsOf(documents: DocumentStream): AsyncGenerator<Text> {
   let rest: Uint8Array = new Uint8Array()
   let [continues, isQuoting] = [false, false]
   for await (const { starts, bytes, isMarked, quotesEnd = false } of documents) {
-    if (isMarked) throw new HasConversations(name)
     if (starts && rest.length > 0) yield { bytes: rest, continues, isQuoting, ends: true }
     if (starts) [continues, isQuoting] = [false, quotesEnd]
-    rest = starts ? bytes : Buffer.concat([rest, bytes])
+    if (isMarked) yield { bytes, continues, isQuoting, ends: true, isMarked }
+    rest = isMarked ? new Uint8Array() : starts ? bytes : Buffer.concat([rest, bytes])
     for (; rest.length > 2 * passageBytes; continues = true) {
       const end = breakBefore(rest, passageBytes, 0)
       yield { bytes: rest.subarray(0, end), continues, isQuoting, ends: false }
@@ -100,7 +105,12 @@ async function* textsOf(documents: DocumentStream, name: string): AsyncGenerator
   if (rest.length > 0) yield { bytes: rest, continues, isQuoting, ends: true }
 }
 
-async function* passagesOfText(documents: DocumentStream, name: string, tokenizer: Tokenizer): Passages {
+async function* passagesOfText(
+  documents: DocumentStream,
+  name: string,
+  tokenizer: Tokenizer,
+  isApart: boolean,
+): Passages {
   const { endOfText } = tokenizer
   const ending = tokensFrom(needsWide(tokenizer.vocabulary), endOfText === null ? [] : [endOfText])
   const tokensOf = ({ bytes, continues, isQuoting, ends }: Text): TokenArray[] => {
@@ -110,7 +120,13 @@ async function* passagesOfText(documents: DocumentStream, name: string, tokenize
   }
   const passageOf = (texts: readonly Text[]) => () => joined(texts.flatMap(tokensOf))
   let [texts, length]: [Text[], number] = [[], 0]
-  for await (const text of textsOf(documents, name)) {
+  for await (const text of textsOf(documents)) {
+    if (text.isMarked && !isApart) throw new HasConversations(name)
+    if (isApart) {
+      yield () =>
+        text.isMarked ? markedTokens(text.bytes, tokenizer) : withStartMark(joined(tokensOf(text)))
+      continue
+    }
     texts.push(text)
     length += text.bytes.length
     if (length < passageBytes && text.ends) continue

@@ -93,7 +93,7 @@ export async function* documentsOfSection(
     if (part.starts && place >= to) return
     if (part.starts) isWanted = place >= from
     if (isWanted) yield part
-    place += part.bytes.length
+    place += part.fileBytes ?? part.bytes.length
   }
 }
 

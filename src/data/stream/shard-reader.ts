@@ -5,7 +5,9 @@
 
 import { bytesOfToken, type TokenArray, tokensIn } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
-import type { Block, Cursor } from '../../protocol/inner/token-stream.js'
+import { RowFilling } from '../../protocol/inner/streamed-rows.js'
+import type { Block, Cursor, Filling } from '../../protocol/inner/token-stream.js'
+import type { BlockFormat } from '../../protocol/wire/block.js'
 import { dataError } from '../data-error.js'
 import type { Passage, Passages } from './passages.js'
 import type { Section } from './sections.js'
@@ -80,7 +82,7 @@ class SourceReader {
   passes: number
   /** The index of the next section to open. */
   #unopened: number
-  /** How many tokens of the current passage are in earlier blocks. */
+  /** The place in the current passage up to which it is in earlier blocks. */
   #offset: number
   /** The first has its turn. */
   readonly #open: OpenSection[] = []
@@ -106,19 +108,17 @@ class SourceReader {
   }
 
   /** @throws UserError if none of the files gives any tokens */
-  async fill(part: TokenArray): Promise<void> {
+  async fill(part: Filling): Promise<void> {
     let passesAtLastToken = this.passes
-    for (let filled = 0; filled < part.length; ) {
+    while (!part.isFull) {
       if (this.passes - passesAtLastToken > this.source.sections.length) throw nothingReadable()
       const turn = this.#turn()
       const tokens = await turn?.tokens()
-      const taken = tokens?.subarray(this.#offset, this.#offset + part.length - filled) ?? []
-      part.set(taken, filled)
-      filled += taken.length
-      this.#offset += taken.length
-      if (taken.length > 0) passesAtLastToken = this.passes
-      if (this.#offset < (tokens?.length ?? 0)) continue
-      this.#offset = 0
+      const { taken } = part
+      const rest = tokens === undefined ? null : part.take(tokens, this.#offset)
+      if (part.taken > taken) passesAtLastToken = this.passes
+      this.#offset = rest ?? 0
+      if (rest !== null) continue
       this.#open.shift()
       if (turn === undefined || tokens === undefined) continue
       turn.advance()
@@ -150,14 +150,31 @@ const nothingReadable = (): Error =>
     'check that they are still in their place, then continue the run with --resume',
   )
 
+/** Places in a passage of plain text count its tokens. */
+class TextFilling implements Filling {
+  taken = 0
+
+  constructor(private readonly part: TokenArray) {}
+
+  get isFull(): boolean {
+    return this.taken === this.part.length
+  }
+
+  take(passage: TokenArray, from: number): number | null {
+    const fitting = passage.subarray(from, from + this.part.length - this.taken)
+    this.part.set(fitting, this.taken)
+    this.taken += fitting.length
+    return from + fitting.length < passage.length ? from + fitting.length : null
+  }
+}
+
 export class ShardReader {
   /** The readers of the shards that were read lately, by the cursor at which they stand. The latest comes last. */
   readonly #standing = new Map<string, readonly SourceReader[]>()
 
   constructor(
     private readonly sources: readonly StreamedSource[],
-    private readonly blockTokens: number,
-    private readonly isWide: boolean,
+    private readonly format: BlockFormat,
   ) {}
 
   /** @throws UserError if nothing can be read */
@@ -168,13 +185,7 @@ export class ShardReader {
       this.#standing.get(keyOf(cursor)) ??
       this.sources.map((source) => new SourceReader(source, shard, places))
     this.#standing.delete(keyOf(cursor))
-    const tokens = tokensIn(this.isWide, new ArrayBuffer(this.blockTokens * bytesOfToken(this.isWide)))
-    let share = 0
-    for (const [i, reader] of readers.entries()) {
-      const begin = Math.round(share * tokens.length)
-      share = i === readers.length - 1 ? 1 : share + this.sources[i].share
-      await reader.fill(tokens.subarray(begin, Math.round(share * tokens.length)))
-    }
+    const tokens = await this.#filled(readers)
     const next = { block: cursor.block + 1, places: readers.flatMap((reader) => reader.places) }
     this.#standing.set(keyOf(next), readers)
     for (const [key, old] of [...this.#standing].slice(0, -maxStanding)) {
@@ -182,6 +193,24 @@ export class ShardReader {
       this.#standing.delete(key)
     }
     return { tokens, next, hasRepeated: readers.every(({ passes }) => passes > 0) }
+  }
+
+  async #filled(readers: readonly SourceReader[]): Promise<TokenArray> {
+    const { blockTokens, isWide, packing } = this.format
+    if (packing !== undefined) {
+      // Conversations have only one source.
+      const rows = new RowFilling(packing, blockTokens)
+      await readers[0].fill(rows)
+      return rows.tokens
+    }
+    const tokens = tokensIn(isWide, new ArrayBuffer(blockTokens * bytesOfToken(isWide)))
+    let share = 0
+    for (const [i, reader] of readers.entries()) {
+      const begin = Math.round(share * tokens.length)
+      share = i === readers.length - 1 ? 1 : share + this.sources[i].share
+      await reader.fill(new TextFilling(tokens.subarray(begin, Math.round(share * tokens.length))))
+    }
+    return tokens
   }
 }
 

@@ -8,6 +8,7 @@ import { rootOf } from '../corpus-files.js'
 import { hubDataset } from '../corpus-source.js'
 import { DownloadFailed, dataError } from '../data-error.js'
 import { type DataFile, localFile } from '../data-file.js'
+import { filesIn } from '../documents/read.js'
 import type { HubListener } from '../hub/hub.js'
 import { hubReference } from '../hub/reference.js'
 import type { ListedFile, ListedSource } from './file-list.js'
@@ -17,7 +18,20 @@ export type OpenFile = (file: ListedFile) => Promise<DataFile>
 /** A local file is looked up for each section, so that a repair takes effect at once. */
 export function localFiles(corpus: string): OpenFile {
   const root = rootOf(corpus)
-  return ({ path }) => localFile(path === '' ? root : join(root, path))
+  /** Listing a large archive takes a while, so only its latest version is listed, once. */
+  const archives = new Map<
+    string,
+    { readonly changed?: number; readonly files: ReturnType<typeof filesIn> }
+  >()
+  return async ({ path, member, sheet }) => {
+    const file = await localFile(path === '' ? root : join(root, path))
+    if (member === undefined) return { ...file, sheet }
+    if (archives.get(path)?.changed !== file.changed)
+      archives.set(path, { changed: file.changed, files: filesIn(file) })
+    const found = (await archives.get(path)!.files).find((one) => one.member === member)
+    if (found === undefined) throw dataError(`${file.name} has no file ${member}`, 'put it back')
+    return { ...found, sheet }
+  }
 }
 
 const headBytes = 2 ** 12

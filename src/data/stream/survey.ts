@@ -33,13 +33,15 @@ export interface SurveyOptions extends Omit<FileList, 'sources'>, Pick<Reading, 
   readonly tokenizer: Tokenizer
   /** The largest share of the dataset to hold out. */
   readonly heldOut: number
+  /** Whether the dataset has conversations. */
+  readonly isApart?: boolean
 }
 
 export interface Survey {
   readonly list: FileList
   readonly heldOut: TokenArray
-  /** The beginning of some section of the training files. */
-  readonly example: TokenArray
+  /** Some sections of the training files of the first source. */
+  readonly sample: TokenArray
   readonly shares: readonly SourceShare[]
   /** What was found in the sections that were read. */
   readonly found: CorpusStats
@@ -64,11 +66,11 @@ export async function surveyDataset(
   const surveys = []
   for (const source of sources)
     surveys.push(await surveySource(source, source.weight / total, options, found))
-  const none = tokensFrom(needsWide(options.tokenizer.vocabulary), [])
+  const none = tokensFrom(options.isApart || needsWide(options.tokenizer.vocabulary), [])
   return {
     list: { seed: options.seed, shards: options.shards, sources: surveys.map(({ listed }) => listed) },
     heldOut: joined([none, ...surveys.flatMap(({ heldOut }) => heldOut)]),
-    example: surveys[0].example,
+    sample: surveys[0].sample,
     shares: surveys.flatMap(({ listed, tokens }, i) => sharesOf(sources[i].corpus, listed, tokens)),
     found,
   }
@@ -80,16 +82,19 @@ async function surveySource(
   options: SurveyOptions,
   found: CorpusStats,
 ) {
-  const { tokenizer, column = usualColumn, template } = options
+  const { tokenizer, column = usualColumn, template, isApart } = options
   const { revision, documents, ids } = files
   const address = revision === null ? undefined : formatReference({ ...hubReference(corpus), revision })
   const root = address === undefined ? rootOf(corpus) : hubReference(corpus).dataset
   const opened = new Map<ListedFile, DataFile>()
   const listed = (file: DataFile): ListedFile => {
+    const inside = [file.member, file.sheet].map((name) => (name === undefined ? '' : `/${name}`)).join('')
     const one = {
-      path: relative(root, file.name).replaceAll(sep, '/'),
+      path: relative(root, file.name.slice(0, file.name.length - inside.length)).replaceAll(sep, '/'),
       bytes: file.bytes,
       access: accessOf(file, ids),
+      ...(file.member !== undefined && { member: file.member }),
+      ...(file.sheet !== undefined && { sheet: file.sheet }),
     }
     opened.set(one, { ...file, read: file.fetch ?? file.read })
     return one
@@ -110,18 +115,23 @@ async function surveySource(
     tokenizer,
     documents,
     ids,
+    isApart,
     reading: { column, template, found },
     open: async (file) => opened.get(file)!,
   })
   const failures: UserError[] = []
-  /** Reads the first tokens of a section; null if its file is damaged. */
+  /** Reads the first tokens of a section, but only whole conversations; null if its file is damaged. */
   const beginningOf = async (section: Section, most: number): Promise<TokenArray | null> => {
     const parts = [tokensFrom(needsWide(tokenizer.vocabulary), [])]
+    let length = 0
     try {
-      for await (const passage of passagesOf(section))
-        if (parts.push(passage()) && sum(parts.map(({ length }) => length)) >= most) break
+      for await (const passage of passagesOf(section)) {
+        parts.push(passage())
+        length += parts[parts.length - 1].length
+        if (length >= most) break
+      }
       if (ids !== undefined) found.readsAs(opened.get(section.file)!.name, { form: 'token ids' })
-      return joined(parts).subarray(0, most)
+      return joined(parts).subarray(0, isApart ? length : most)
     } catch (error) {
       if (!isDamage(error)) throw error
       failures.push(error)
@@ -160,8 +170,10 @@ async function surveySource(
     return { ...section, to: isCut ? section.from + estimate.bytes : section.to, isExact: true }
   })
   const sampled = await beginningsOf(samples, Number.POSITIVE_INFINITY)
-  const example = [...sampled, ...heldParts].find((part) => part?.length)
-  if (!example)
+  const read = [sampled.filter((part) => part !== null), heldParts].find((parts) =>
+    parts.some(({ length }) => length > 0),
+  )
+  if (read === undefined)
     throw (
       failures.find((error) => error instanceof MissingColumn) ?? failures[0] ?? withoutText(corpus, found)
     )
@@ -169,7 +181,7 @@ async function surveySource(
   const tokensPerByte =
     sum(sampled.map((part) => part?.length ?? 0)) / bytesIn(samples.filter((_, i) => sampled[i] !== null))
   const tokens = Math.ceil((tokensPerByte || 1 / 4) * bytesIn(sections.slice(heldOut)))
-  return { listed: { ...source, heldOut }, heldOut: heldParts, example, tokens }
+  return { listed: { ...source, heldOut }, heldOut: heldParts, sample: joined(read), tokens }
 }
 
 /** Whether an error is the fault of one file, and not of the dataset or the hub. */
@@ -182,7 +194,7 @@ const spread = <Item>(items: readonly Item[], most: number): Item[] =>
   items.filter((_, i) => i % Math.ceil(items.length / most) === 0)
 
 /** Files on the hub are judged by their names. A wrong guess makes reading slower, but not wrong. */
-function accessOf({ name, form }: DataFile, ids: string | undefined): Access {
+function accessOf({ name, form, member }: DataFile, ids: string | undefined): Access {
   if (form?.kind === 'parquet' || /\.parquet$/i.test(name)) return 'rows'
   if (ids !== undefined) return 'bytes'
   if (isDocument({ form }) || form?.kind === 'html') return 'whole'
@@ -191,7 +203,7 @@ function accessOf({ name, form }: DataFile, ids: string | undefined): Access {
     form === undefined
       ? !/\.(csv|tsv|arrow)$/i.test(name)
       : ['text', 'json-lines', 'json-list'].includes(form.kind)
-  return isCuttable ? 'bytes' : 'start'
+  return isCuttable && member === undefined ? 'bytes' : 'start'
 }
 
 const usualGrowth = 3

@@ -115,7 +115,7 @@ interface Trial {
   /** One for all peers, or in a federated run one for each. */
   readonly texts: readonly { readonly setup: TrainerSetup; readonly text?: SiteDataset }[]
   readonly run: Pick<VirtualRun, 'id' | 'genesis' | 'figures' | 'tokenizer'>
-  readonly stream: Dataset['stream']
+  readonly streams: readonly Dataset['stream'][]
   /** Everything that gradients depend on besides the configuration and rounds of the run. */
   readonly inputs: Readonly<Record<string, unknown>>
 }
@@ -126,8 +126,6 @@ async function prepare(written: SwarmFile, options: TrialOptions): Promise<Trial
   const [{ dataset, run }] = loaded
   const file = { ...written, run }
   const { peers } = file
-  // One engine trains for all workers, so it needs all shards.
-  for (let shard = 0; shard < run.data.shards; shard++) await dataset.ensureShard?.(shard, () => [])
   const { manifest, tokenizer } = dataset
   const start = await warmStartOf(run, dataset)
   const figures = runFigures({ run, ...start }, dataset)
@@ -149,7 +147,7 @@ async function prepare(written: SwarmFile, options: TrialOptions): Promise<Trial
     options,
     texts,
     run: { id: runIdOf(genesis, sha256), genesis, figures, tokenizer },
-    stream: dataset.stream,
+    streams: loaded.map((text) => text.dataset.stream),
     inputs,
   }
 }
@@ -172,7 +170,7 @@ async function compute(trial: Trial, record: TrialOptions['record']): Promise<vo
     await play(file, { figures: run.figures, task: tasks[0], siteData, write, record, signal })
   } finally {
     for (const trainer of trainers) await trainer.close()
-    await trial.stream?.close()
+    for (const stream of trial.streams) await stream?.close()
   }
 }
 

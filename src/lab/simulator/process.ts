@@ -144,13 +144,12 @@ export function openProcess(
     // The trainer adds its time itself, since it does not take its steps one by one.
     const time = { begin: () => account.begin(), stepped: () => {}, roundDone: () => {} }
     const { workerRecords: records, apartRecords, workerRecord: kept } = disk
-    const ensureShard = async () => {}
     const encode = (uncoded: EncodeRequest) => trainer.code(uncoded, world)
     const code: typeof encode =
       overheads === undefined
         ? encode
         : (uncoded) => work(overheads.contributingMs).then(() => encode(uncoded))
-    const shared = { trainer, encode: code, time, world, dispatch, fail, ensureShard }
+    const shared = { trainer, encode: code, time, world, dispatch, fail }
     const rounds = new Rounds({
       ...shared,
       records: { ...records, needsInner: !hasSlowHost(setup) },

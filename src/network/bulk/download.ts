@@ -37,14 +37,7 @@ const SILENCE_MS = { shares: 10_000, most: 45_000 } as const
 const NEIGHBOURS_MS = 5_000
 const TICK_MS = 500
 /** What every peer fetches once and then keeps, so that a neighbour probably has it or is fetching it too. */
-const KEPT_BY_ALL: readonly BulkName['kind'][] = [
-  'base',
-  'corpus',
-  'shard',
-  'held-out',
-  'tokenizer',
-  'replay',
-]
+const KEPT_BY_ALL: readonly BulkName['kind'][] = ['base', 'corpus', 'held-out', 'tokenizer', 'replay']
 
 type FoundAnswer = Extract<BulkAnswer, { found: true }>
 type Refusal = Extract<BulkAnswer, { found: false }>

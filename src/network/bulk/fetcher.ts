@@ -173,8 +173,6 @@ function describe(name: BulkName): string {
       return `the payload ${name.hash.slice(0, 12)}...`
     case 'corpus':
       return 'the corpus'
-    case 'shard':
-      return `shard ${name.shard} of the corpus`
     case 'held-out':
       return 'the validation set'
     case 'block':

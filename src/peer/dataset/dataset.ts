@@ -1,27 +1,23 @@
 // Loads the tokens that a peer trains and validates on, and checks that they are the run's.
 
 import { existsSync } from 'node:fs'
-import type { PeerId } from '../../base/ids.js'
 import { openTokens } from '../../base/node/token-file.js'
-import { sum } from '../../base/statistics.js'
-import type { Tokens } from '../../base/tokens.js'
+import type { TokenArray, Tokens } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
-import { builtinCorpus, builtinName, isLarge, isTooLarge, readCorpus } from '../../data/corpus.js'
+import { builtinCorpus, builtinName, isLarge, readCorpus } from '../../data/corpus.js'
 import {
   type CorpusListener,
   type CorpusSource,
   corpusSource,
   silentListener,
 } from '../../data/corpus-source.js'
-import { usualColumn } from '../../data/formats/columns.js'
-import { dataManifest, manifestDifference, nameOfTokens, readerStamp } from '../../data/manifest.js'
+import { dataManifest, manifestDifference, readerStamp } from '../../data/manifest.js'
 import { openRunTokenizer, openTokenizer } from '../../data/open-tokenizer.js'
 import { checkReadable } from '../../data/readable-share.js'
 import { openSamples } from '../../data/samples/open-samples.js'
-import { openSharded } from '../../data/sharded-corpus.js'
 import { type SplitOptions, splitCorpus } from '../../data/split.js'
 import type { FoundSource } from '../../data/stream/survey.js'
-import { summarize, summarizePart } from '../../data/summary.js'
+import { summarize } from '../../data/summary.js'
 import { textCacheFolder } from '../../data/text-builder.js'
 import { overrideTokenizer, type Tokenizer } from '../../data/tokenizer.js'
 import { sampleConversations } from '../../protocol/inner/conversations.js'
@@ -39,7 +35,7 @@ import { answerKindOf } from './answer-kind.js'
 import { cachedText } from './cached-text.js'
 import { fitConversations, holdOutAnother, withTooLong } from './packed-text.js'
 import type { DatasetStream } from './stream/dataset-stream.js'
-import { newStream, suitsStreaming, usualTokens } from './stream/new-stream.js'
+import { mustStream, newStream, type Surveyed, suitsStreaming, surveyedDataset } from './stream/new-stream.js'
 
 export interface Dataset {
   readonly tokens: TokenSplit
@@ -54,10 +50,8 @@ export interface Dataset {
   readonly source: string
   /** Whether only the lengths are known, as on a peer that does not train. */
   readonly isUnread?: boolean
-  /** Resolves once the tokens of a shard are available; for a corpus that is not read as a whole. */
-  readonly ensureShard?: (shard: number, replicas: () => readonly PeerId[]) => Promise<void>
-  /** For the same kind of corpus: resolves to whether this peer can provide a shard to others. */
-  readonly canServe?: (shard: number) => Promise<boolean>
+  /** Some of the training tokens of a streamed dataset, on the machine that has surveyed it. */
+  readonly sample?: TokenArray
   /** The source of the training tokens, if they are streamed. */
   readonly stream?: DatasetStream
 }
@@ -71,7 +65,7 @@ export interface LoadOptions {
   readonly texts?: string
   /** That of the run, if it exists already; `none` if the text is only looked at. */
   readonly packing?: Packing | 'none'
-  /** Whether a large text may be streamed. It may not in a stored run that was not, or if it is a site's own. */
+  /** Whether a text may be streamed that could also be read as a whole. Only a new run on common data has that choice. */
   readonly mayStream?: boolean
 }
 
@@ -90,21 +84,32 @@ export async function loadDataset(
   { texts = textCacheFolder(process.env), packing: known, mayStream = false }: LoadOptions = {},
 ): Promise<Dataset> {
   const looks: CorpusSummary[] = []
-  const read = await readDataset(
+  const { surveyed, ...read } = await readDataset(
     run,
     corpus,
     { ...listener, found: (look) => looks.push(look) },
     { texts, mayStream },
   )
-  const { ensureShard } = read
   if (known !== 'none') looks.forEach(checkReadable)
-  if (!read.tokens.masksPrompts || known === 'none') {
-    for (const look of looks) listener.found?.(look)
-    return read
-  }
+  const isPacked = read.tokens.masksPrompts && known !== 'none'
+  const dataset = isPacked ? packed(run, read, looks[0], listener, known) : read
+  if (!isPacked) for (const look of looks) listener.found?.(look)
+  if (surveyed === undefined) return dataset
+  const { manifest, stream } = newStream(run, surveyed, dataset.manifest, listener)
+  return { ...dataset, tokens: { ...dataset.tokens, stream: stream.feed }, manifest, stream }
+}
+
+/** Fits rows to a dataset of conversations, unless they are `known`, and tells what was found. */
+function packed(
+  run: RunConfig,
+  read: Dataset,
+  found: CorpusSummary,
+  listener: CorpusListener,
+  known?: Packing,
+): Dataset {
   const model = known === undefined ? run.model : { ...run.model, context: known.context }
-  const first = fitConversations({ ...run, model }, read.tokens, ensureShard === undefined)
-  const resplit = ensureShard === undefined ? holdOutAnother(read.tokens, first.packing) : null
+  const first = fitConversations({ ...run, model }, read.tokens, read.sample)
+  const resplit = holdOutAnother(read.tokens, first.packing)
   if (resplit !== null)
     listener.warn(
       'No validation conversation fits in the context, so one from the training set is held out instead.',
@@ -115,16 +120,15 @@ export async function loadDataset(
     ...read.manifest,
     ...(resplit && dataManifest({ ...resplit, heldOutBy }, read.tokenizer)),
   }
-  const fit = resplit === null ? first : fitConversations({ ...run, model }, resplit, true)
-  const look = withTooLong(looks[0], fit, run)
-  const part = ensureShard === undefined ? tokens.train : tokens.heldOut
+  const fit = resplit === null ? first : fitConversations({ ...run, model }, resplit)
+  const look = withTooLong(found, fit, run)
   const answers =
     known === undefined &&
-    answerKindOf(sampleConversations(openTokens(part), fit.packing.context), read.tokenizer!)
-  const packing = known ?? {
-    ...fit.packing,
-    ...(answers === 'labels' && { labels: true as const }),
-  }
+    answerKindOf(
+      sampleConversations(openTokens(read.sample ?? tokens.train), fit.packing.context),
+      read.tokenizer!,
+    )
+  const packing = known ?? { ...fit.packing, ...(answers === 'labels' && { labels: true as const }) }
   listener.found?.({ ...look, conversations: { train: packing.conversations, heldOut: packing.heldOut } })
   return {
     ...read,
@@ -140,7 +144,7 @@ async function readDataset(
   corpus: string,
   listener: CorpusListener,
   { texts, mayStream }: Required<Omit<LoadOptions, 'packing'>>,
-): Promise<Dataset> {
+): Promise<Dataset & { readonly surveyed?: Surveyed }> {
   const { data, model } = run
   await loadCustomModel(model)
   if (!isOfLanguage(model)) {
@@ -158,12 +162,15 @@ async function readDataset(
     sources.push({ ...source, files: data.heldOut === 0 ? withoutTestSet(found) : found })
   }
   const [{ files }] = sources
-  if (mayStream && suitsStreaming(run, sources)) {
-    const streamed = await newStream({ ...run, data: { ...data, corpus } }, sources, tokenizer, listener)
+  if (mustStream(run, sources) || (mayStream && suitsStreaming(run, sources))) {
+    const streamed = await surveyedDataset(
+      { ...run, data: { ...data, corpus } },
+      sources,
+      tokenizer,
+      listener,
+    )
     if (streamed !== null) return streamed
   }
-  if (data.tokens !== undefined || isTooLarge(files.train))
-    return datasetOfShards({ ...data, corpus }, files, tokenizer, listener)
   if (isLarge(files.train)) {
     const options = { ...parts, data: { ...data, corpus }, tokenizer }
     const { tokens, content, look } = await cachedText(files, options, listener, texts)
@@ -219,51 +226,6 @@ const ofFiles = (manifest: DataManifest, { revision }: CorpusSource): DataManife
   ...(revision !== null && { revision }),
   rules: readerStamp,
 })
-
-/** The tokens of a dataset that is read in parts have to fit in memory. */
-const maxTokensInParts = 2 ** 32
-
-/** Loads a large dataset in shards if it cannot be streamed: conversations, a site's own, or that of a stored run. */
-async function datasetOfShards(
-  data: RunConfig['data'],
-  files: CorpusSource,
-  tokenizer: Tokenizer,
-  listener: CorpusListener,
-): Promise<Dataset> {
-  const { corpus, column = usualColumn, tokens: wanted = usualTokens } = data
-  if (wanted > maxTokensInParts)
-    throw new UserError(
-      'config',
-      `run.data.tokens is ${wanted}, but ${corpus} cannot be streamed, and at most ${maxTokensInParts} tokens fit in memory`,
-      'set a lower number',
-    )
-  if (data.heldOut === 0)
-    throw new UserError(
-      'config',
-      `run.data.heldOut is 0, but ${corpus} is read in parts, and peers recognise it by its validation set`,
-      `leave out run.data.heldOut; the run trains on ${wanted} tokens either way`,
-    )
-  if (data.tokens === undefined)
-    listener.warn(
-      `${corpus} is larger than 1 GiB, so only ${wanted} tokens of it are used for training; change this with run.data.tokens.`,
-    )
-  const { tokenizing } = listener
-  const warn = (message: string) => listener.warn(message)
-  const options = { ...data, tokens: wanted, column, warn, tokenizing }
-  const { tokens, content, found, ensureShard } = await openSharded(files, tokenizer, options)
-  const bytes = sum(files.train.map((file) => file.bytes))
-  listener.found?.(summarizePart({ source: corpus, found, bytes }, tokenizer, tokens, files))
-  const byShards = { heldOut: nameOfTokens([openTokens(tokens.heldOut)]) }
-  const manifest = {
-    ...ofFiles(dataManifest(tokens, tokenizer, content), files),
-    byShards,
-  }
-  const canServe = async (shard: number) => {
-    await ensureShard(shard)
-    return true
-  }
-  return { tokens, tokenizer, manifest, source: corpus, ensureShard, canServe }
-}
 
 /** A run's corpus as tokens fetched from members. */
 export async function datasetOfTokens(

@@ -51,7 +51,7 @@ export async function corpusFromMembers(wanted: CorpusFetch): Promise<TokenSplit
   const isWide = isWideIn(wanted.manifest)
   if ((trainTokens + heldOutTokens) * bytesOfToken(isWide) > maxBytesInMemory)
     return corpusFileFromMembers(wanted)
-  const bytes = await storedOrFetched(wanted, { kind: 'corpus' }, content, trainTokens + heldOutTokens)
+  const bytes = await storedOrFetched(wanted, content, trainTokens + heldOutTokens)
   const heldOutAt = trainTokens * bytesOfToken(isWide)
   const [train, heldOut] = [bytes.subarray(0, heldOutAt), bytes.subarray(heldOutAt)].map((part) =>
     onSharedMemory(part, isWide),
@@ -93,20 +93,15 @@ export const isWideIn = ({ tokenBytes }: Pick<DataManifest, 'tokenBytes'>): bool
   tokenBytes !== undefined
 
 /** Tokens with a known hash, from disk or from members. @throws UserError if no member provides them */
-export async function storedOrFetched(
-  wanted: CorpusFetch,
-  what: BulkName,
-  content: string,
-  tokens: number,
-): Promise<Uint8Array> {
+async function storedOrFetched(wanted: CorpusFetch, content: string, tokens: number): Promise<Uint8Array> {
   const { paths, reporter, manifest } = wanted
   const kept = await bytesNamed(content, paths.corpus)
   if (kept !== null) return kept
   reporter.note(
-    `This machine has no copy of the run's dataset: fetching ${what.kind === 'corpus' ? `its ${tokens} tokens` : 'the tokens it needs'} from members. To use a local copy instead, pass its path with --corpus.`,
+    `This machine has no copy of the run's dataset: fetching its ${tokens} tokens from members. To use a local copy instead, pass its path with --corpus.`,
   )
   const atMost = tokens * bytesOfToken(isWideIn(manifest))
-  const bytes = await fetchFromMembers(wanted, what, hash(content), { atMost })
+  const bytes = await fetchFromMembers(wanted, { kind: 'corpus' }, hash(content), { atMost })
   reporter.report({ type: 'corpus', bytes: atMost })
   await writeFileAtomically(paths.corpus, [bytes])
   return bytes
@@ -215,7 +210,7 @@ export class CorpusCopy {
 
   /** @param shards the run's number of shards */
   constructor(
-    private readonly data: Pick<Dataset, 'tokens' | 'tokenizer' | 'canServe' | 'isUnread' | 'stream'>,
+    private readonly data: Pick<Dataset, 'tokens' | 'tokenizer' | 'isUnread' | 'stream'>,
     private readonly shards: number,
     /** The frozen weights, if the run has adapters and this peer trains them. */
     private readonly base: BulkContent | null = null,
@@ -232,8 +227,6 @@ export class CorpusCopy {
     switch (name.kind) {
       case 'corpus':
         return this.bytes()
-      case 'shard':
-        return this.shard(name.shard)
       case 'block':
         return name.shard < this.shards ? (this.data.stream?.serve(name.shard, name.cursor) ?? null) : null
       case 'file-list':
@@ -252,22 +245,14 @@ export class CorpusCopy {
     return tokenizer === null ? null : new TextEncoder().encode(tokenizer.json())
   }
 
-  /** A shard of a corpus that is read by shards; null if this peer has neither the shard nor the text. */
-  async shard(index: number): Promise<Uint8Array | null> {
-    if (index >= this.shards || (await this.data.canServe?.(index)) !== true) return null
-    const train = openTokens(this.data.tokens.train)
-    const each = train.length / this.shards
-    return bytesOf([train.subarray(index * each, (index + 1) * each)])
-  }
-
   heldOut(): Uint8Array {
     const heldOut = openTokens(this.data.tokens.heldOut)
     return bytesOf([heldOut.subarray(0, heldOut.length)])
   }
 
-  /** The corpus as it is sent to members; null if this peer only reads some of the corpus's shards. */
+  /** The corpus as it is sent to members; null if it is streamed. */
   bytes(): Uint8Array | BulkContent | null {
-    if ((this.data.canServe ?? this.data.stream) !== undefined) return null
+    if (this.data.stream !== undefined) return null
     const { train, heldOut } = this.data.tokens
     if (!(isArray(train) && isArray(heldOut))) return contentOf([train, heldOut].map(openTokens))
     clearTimeout(this.#timer)

@@ -16,7 +16,7 @@ import { gainOfPlainModel } from '../checkpoints/warm-start.js'
 import { runFigures } from '../setup.js'
 import { type Dataset, loadDataset } from './dataset.js'
 
-/** Beyond this many tokens, shards spare tabs and readers of large corpora most of the text. */
+/** Beyond this many tokens, shards spare tabs most of the text. */
 const smallText = 4_000_000
 
 /** What a founder knows about its run besides the settings. */
@@ -71,8 +71,8 @@ export function fittedRun(
   launch: Launch = {},
   weightGain?: number,
 ): RunConfig {
-  const { tokens, rowsPerStep, ensureShard, stream, facts } = dataset
-  const isSmall = tokens.train.length < smallText && (ensureShard ?? stream) === undefined
+  const { tokens, rowsPerStep, stream, facts } = dataset
+  const isSmall = tokens.train.length < smallText && stream === undefined
   const run = fitToDataset(withDocumentEnd(written, dataset), {
     tokens,
     rowsPerStep,

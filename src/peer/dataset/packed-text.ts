@@ -1,7 +1,7 @@
 // Fits rows to the conversations of a corpus, and accounts for those that are too long for the model.
 
 import { openTokens } from '../../base/node/token-file.js'
-import { isStart } from '../../base/tokens.js'
+import { isStart, type TokenArray } from '../../base/tokens.js'
 import { dataError } from '../../data/data-error.js'
 import { joined } from '../../data/tokenize.js'
 import { sequencesIn } from '../../protocol/inner/conversations.js'
@@ -30,11 +30,11 @@ const maxContext = ({ model, warmStart }: Omit<Run, 'inner'>): number =>
     ? Math.max(predictionsOf(model), model.rope?.positions ?? Number.POSITIVE_INFINITY)
     : predictionsOf(model)
 
-/** @param isRead false if only the validation set is there yet */
+/** @param sample stands for the training tokens of a streamed dataset */
 export function fitConversations(
   run: Run,
   { train, heldOut }: Pick<TokenSplit, 'train' | 'heldOut'>,
-  isRead = true,
+  sample?: TokenArray,
 ): Fit {
   const { model, inner } = run
   const least = predictionsOf(model)
@@ -42,7 +42,7 @@ export function fitConversations(
   // A site recomputes its row size at every start, so the result must stay the same.
   const trims = run.adapter !== undefined && run.data?.at !== 'home'
   const wishes = { contexts: [least, most], batch: inner.batch, packs: packs(model), trims } as const
-  return fitRows(isRead ? openTokens(train) : { unread: train.length }, openTokens(heldOut), wishes)
+  return fitRows(openTokens(sample ?? train), openTokens(heldOut), wishes, sample && train.length)
 }
 
 /**
@@ -113,7 +113,7 @@ export function withTooLong(
   const { context, conversations, heldOut } = packing
   const remedy =
     longest - 1 <= maxContext(run) ? `start the run with --set run.model.context=${longest - 1}` : shorten
-  const problem = tooLongText({ packing, tooLong }, look.isPart ? 'held-out conversations' : 'conversations')
+  const problem = tooLongText({ packing, tooLong }, look.isPart ? 'sampled conversations' : 'conversations')
   if (isForRun && (conversations === 0 || (heldOut === 0 && hasHeldOut(run)))) {
     if (lost > 0) throw dataError(`in ${look.source}, ${problem}; too few answers are left`, remedy)
     throw dataError(

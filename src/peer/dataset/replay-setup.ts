@@ -44,14 +44,21 @@ export interface ReplayShare {
  */
 export function replaySetup(
   run: RunConfig,
-  { tokens: { train, packing }, scheduleSteps }: Pick<TrainerSetup, 'tokens' | 'scheduleSteps'>,
+  {
+    tokens: { train, packing, stream: streamed },
+    scheduleSteps,
+  }: Pick<TrainerSetup, 'tokens' | 'scheduleSteps'>,
   tokenizer: Tokenizer,
   system?: string,
   { peers, name }: ReplayShare = { peers: 1, name: '' },
 ): ReplaySetup {
   const context = predictionsOf(run.model)
   const { length: end } = shardAt(train.length, 0, run.data.shards)
-  const data = packing === undefined ? [] : sampleConversations(openTokens(train), context, end)
+  // A stream has no training conversations at hand, and held-out ones must not be trained on.
+  const data =
+    packing === undefined || streamed !== undefined
+      ? []
+      : sampleConversations(openTokens(train), context, end)
   const chats = chatWordings(run, tokenizer, data, system)
   const wordings = chats.length > 0 ? chats : [plainWording(tokenizer, context)]
   const steps = expectedSteps(run, sum(scheduleSteps), packing ?? { rows: train.length / context })

@@ -116,10 +116,10 @@ const SEARCHED_TOKENS = 2 ** 22
 /** Checks the added tokens within answers. Empty reasoning moves into the prompt, and anything else is reported. */
 async function withWritableAnswers(
   source: string,
-  { tokens, manifest, ensureShard }: Dataset,
+  { tokens, manifest, sample }: Dataset,
   { tokenizer, isUntrained, warn }: FrozenModel,
 ): Promise<string> {
-  const read = openTokens(ensureShard === undefined ? tokens.train : tokens.heldOut)
+  const read = openTokens(sample ?? tokens.train)
   const learned = new Set(read.subarray(0, Math.min(read.length, SEARCHED_TOKENS)))
   const untrained: string[] = []
   for (const { id, content } of addedTokensOf(tokenizer))

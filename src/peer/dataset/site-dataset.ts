@@ -61,7 +61,7 @@ export function unfitted(run: RunConfig, { written }: Genesis): RunConfig {
 /** The founder's manifest without anything that identifies its text. */
 export const withoutIdentity = ({
   revision: _,
-  byShards: __,
+  stream: __,
   heldOutBy: ___,
   chats: ____,
   ...sizes

@@ -60,7 +60,7 @@ export function needsOf({ run, data, frozen, warmStartFrom, allowsInt8 }: Genesi
   // One copy for the forward pass, and one for the backward pass.
   const int8 = trains && allowsInt8 ? 2 * (model.frozen ?? 0) : 0
   // Of a dataset in shards, a peer reads only what it trains on.
-  const tokens = data.heldOutTokens + ((data.byShards ?? data.stream) === undefined ? data.trainTokens : 0)
+  const tokens = data.heldOutTokens + (data.stream === undefined ? data.trainTokens : 0)
   const stored = storedBy(run, size).reduce((sum, { bytes }) => sum + bytes, 0)
   return {
     memory: program + state + base + (trains ? roundBytes(size) : 0),

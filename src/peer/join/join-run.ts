@@ -128,7 +128,7 @@ export async function foundNewRun(
   for (const notice of [exportNotice(run, dataset), repetitionNotice(run, dataset)])
     if (notice !== null) reporter.warn(notice)
   const { heldOut } = dataset.tokens
-  if (dataset.stream !== undefined && isArray(heldOut))
+  if (dataset.stream !== undefined && !isPrivate(run) && isArray(heldOut))
     await storeStreamFiles(runPaths(options.folder), { fileList: dataset.stream.fileList, heldOut })
   const external = isExternal(run) ? await foundExternal(run, options, { reporter, stop }) : undefined
   const start = external?.start ?? { ...(await warmStartOf(run, dataset, listener)), ...continued }

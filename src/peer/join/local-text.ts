@@ -17,7 +17,6 @@ import {
   corpusFromMembers,
   localTokenizer,
 } from '../dataset/fetched-corpus.js'
-import { shardsFromMembers } from '../dataset/fetched-shards.js'
 import type { FittedText } from '../dataset/fitted-run.js'
 import { refusingIdleLayout } from '../dataset/idle-layout.js'
 import { loadOwnText, unfitted } from '../dataset/site-dataset.js'
@@ -91,10 +90,7 @@ async function commonText(
   const { manifest, reporter, stop, enter } = wanted
   const fromMembers = async () => {
     enter()
-    const { byShards } = manifest
-    if (byShards === undefined) return datasetOfTokens(run, await corpusFromMembers(wanted), manifest)
-    const { tokens, ...shards } = await shardsFromMembers(wanted, byShards.heldOut, run.data.shards)
-    return { ...(await datasetOfTokens(run, tokens, manifest)), ...shards }
+    return datasetOfTokens(run, await corpusFromMembers(wanted), manifest)
   }
   const everywhere = publicCorpus(genesis)
   const path = corpusPath(genesis, options)
@@ -118,7 +114,7 @@ async function commonText(
     })
   }
   if (needsNoData(options, run)) {
-    const isCommon = path === builtinName || everywhere !== null || manifest.byShards !== undefined
+    const isCommon = path === builtinName || everywhere !== null
     if (isCommon) return emptyDataset(run, manifest)
     // Peers that join while this one is alone get the text from it.
     if (isMissingHere(path)) {

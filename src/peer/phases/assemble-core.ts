@@ -68,8 +68,6 @@ export function assembleCore(
   return core
 
   function takeRounds(dispatch: Dispatch) {
-    const ensureShard = async (shard: number) =>
-      entered.dataset.ensureShard?.(shard, () => replicasKnownTo(core.driver.state))
     const { stream } = entered.dataset
     stream?.useReplicas(() => replicasKnownTo(core.driver.state))
     const encode = (uncoded: EncodeRequest) => encodeGradient(uncoded, realWorld)
@@ -80,7 +78,6 @@ export function assembleCore(
       world: realWorld,
       dispatch,
       fail,
-      ensureShard,
       feed: stream?.feed,
     }
     const hasRoom = () =>

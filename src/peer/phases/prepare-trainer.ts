@@ -12,7 +12,6 @@ import { withValues } from '../../protocol/swarmfile/fitted.js'
 import {
   isContinuation,
   mayValidateOnTrained,
-  originsOf,
   stageOf,
   textLengthOf,
 } from '../../protocol/swarmfile/genesis.js'
@@ -91,11 +90,7 @@ export async function prepareTrainer(
   const { effectiveGenesis, dataset, base, external } = entered
   const { frozen } = effectiveGenesis
   const trains = options.role !== 'holder'
-  dataset.stream?.start(disk.paths.blocks)
-  dataset.stream?.feed.useFor(
-    effectiveGenesis.run.inner.batch * figures.model.predictions,
-    originsOf(effectiveGenesis),
-  )
+  await dataset.stream?.start(disk.paths, effectiveGenesis)
   // Served this early so that peers that join while the engine is being prepared can prepare theirs.
   const isSite = isPrivate(effectiveGenesis.run)
   const corpus = new CorpusCopy(

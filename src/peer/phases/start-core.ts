@@ -6,6 +6,7 @@ import { entriesOf } from '../../base/records.js'
 import type { PeerSetup, RunEnd } from '../../protocol/core/state.js'
 import { RoundAborted } from '../../protocol/ports/trainer.js'
 import { stageOf } from '../../protocol/swarmfile/genesis.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { validatesBetweenRounds } from '../../training/engine/names.js'
 import { markFinished } from '../checkpoints/finished-versions.js'
 import { revokedBetweenRuns } from '../group/founder-files.js'
@@ -180,7 +181,8 @@ function startMonitor(peer: PreparedPeer, driver: Driver, deserted: (end: RunEnd
     order: ({ shutOut: who, reason }) => driver.dispatch({ type: 'shut-out-requested', who, reason }),
     pause: (paused) => driver.dispatch({ type: 'pause-requested', paused }),
     lacksData: () => {
-      entered.dataset.stream?.reportWaits(reporter)
+      const { warn } = isPrivate(entered.genesis.run) ? reporter.privately : reporter
+      entered.dataset.stream?.reportWaits({ warn, note: (message) => reporter.note(message) })
       return entered.dataset.stream?.feed.isStarved() ?? false
     },
     releaseGpu: () =>

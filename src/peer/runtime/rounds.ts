@@ -86,8 +86,8 @@ export interface RoundParts extends GradientEncoder {
   readonly world: Pick<World, 'now' | 'yieldToEventLoop'>
   readonly dispatch: Dispatch
   readonly fail: (error: unknown) => void
-  /** Resolves once the data of a shard is available. */
-  readonly ensureShard: (shard: number) => Promise<void>
+  /** Resolves once the data of a shard is available, in a tab, which downloads each when it needs it. */
+  readonly ensureShard?: (shard: number) => Promise<void>
   /** The source of tokens, if the dataset is streamed. */
   readonly feed?: TokenFeed
   /** The exchanges of gradients in shared steps; absent if this worker never joins a team. */
@@ -154,8 +154,10 @@ export class Rounds {
     without: readonly AssignmentId[],
     codec: CodecName,
   ): void {
-    const { stream, deadlineMs } = assignment
-    if (stream !== undefined) this.parts.feed?.begin(assignment, stream, deadlineMs * dataWaitShare)
+    const { stream, position, steps, deadlineMs } = assignment
+    // The leader knows nothing of a site's own stream, and gets no bookmark of it.
+    const order = stream ?? { readAheadTo: position + 2 * steps, scheduled: position }
+    this.parts.feed?.begin(assignment, order, deadlineMs * dataWaitShare)
     this.#run(this.newAttempt(), assignment, theta, without, codec).catch((error: Error) => {
       if (error instanceof RoundAborted) return
       this.#exchange?.close()
@@ -169,7 +171,7 @@ export class Rounds {
     const attempt: Attempt = { aborted: false, isTrial: true }
     this.#attempt = attempt
     const result = this.waitForTrainer().then(async () => {
-      await this.parts.ensureShard(round.shard)
+      await this.parts.ensureShard?.(round.shard)
       if (attempt.aborted) throw new RoundAborted()
       return this.parts.trainer.train({ ...round, isTrial: true }, () => {})
     })
@@ -269,7 +271,7 @@ export class Rounds {
   /** Starts training once the shard and the trainer are ready. Returns null if the round was aborted meanwhile. */
   async #startTrainer(attempt: Attempt, assignment: Assignment, start: Start): Promise<RunningRound | null> {
     const { id, shard, position, steps, plan, stream } = assignment
-    await this.parts.ensureShard(shard)
+    await this.parts.ensureShard?.(shard)
     await this.#resultRead
     if (attempt.aborted) return null
     this.#exchange = this.parts.exchanges?.open(assignment) ?? null
@@ -394,6 +396,7 @@ export class Rounds {
       feedback,
     })
     if (attempt.aborted) return
+    const bookmark = this.parts.feed?.finish(assignment, steps)
     const manifest = {
       assignment: id,
       base,
@@ -405,7 +408,7 @@ export class Rounds {
       ...(aheadMs !== undefined && { aheadMs }),
       ...(shared && { shared }),
       loss,
-      ...(stream && this.parts.feed && { bookmark: this.parts.feed.finish(assignment, steps) }),
+      ...(stream && bookmark && { bookmark }),
       ...chunkLayout,
       ...(this.parts.run.data?.at === 'home' &&
         (head ?? team) !== undefined && { staysInSite: true as const }),

@@ -54,6 +54,8 @@ export interface PeerPaths {
   readonly replay: string
   /** The latest blocks of a streamed dataset. */
   readonly blocks: string
+  /** Where the blocks of a site's own stream begin. */
+  readonly cursors: string
   /** Unfinished downloads. */
   readonly partial: string
   /** Folder of the worker's rounds. */
@@ -132,6 +134,7 @@ export function peerPaths(root: string, peer: string): PeerPaths {
     vectors: join(own, 'vectors'),
     replay: join(own, 'replay'),
     blocks: join(own, 'blocks'),
+    cursors: join(own, 'cursors.txt'),
     partial: join(own, 'partial'),
     worker: join(own, 'worker'),
     residuals: join(own, 'residuals'),

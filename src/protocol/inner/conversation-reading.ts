@@ -8,8 +8,17 @@ import { allBatches, type DataLoader, heldOutRows, shardAt } from './batches.js'
 import { packIntoRows, type Sequence, sequencesIn, tokensOfSequence } from './conversations.js'
 import { flatBatch, packedRow, paddedRow, type RowSize, slotsIn, targetsIn } from './packed-row.js'
 import { commonIds, withDropout } from './prompt-dropout.js'
+import type { Interval } from './round-plan.js'
+import type { StreamedRows } from './streamed-rows.js'
 
-export function readConversations(train: Tokens, heldOut: Tokens, packing: Packing, dropout = 0): DataLoader {
+/** @param streamedRow gives the training rows instead, if the dataset is streamed */
+export function readConversations(
+  train: Tokens,
+  heldOut: Tokens,
+  packing: Packing,
+  dropout = 0,
+  streamedRow?: StreamedRows['row'],
+): DataLoader {
   const { context, row: size } = packing
   const read = (tokens: Tokens, rows: readonly (readonly Sequence[])[]): TokenArray[][] =>
     rows.map((row) => row.map((one) => tokensOfSequence(tokens, one)))
@@ -19,6 +28,8 @@ export function readConversations(train: Tokens, heldOut: Tokens, packing: Packi
   let inOrder: Sequence[][] | undefined
   let atRandom: Sequence[][] | undefined
   const conversations: NonNullable<DataLoader['conversations']> = (rows, shard, shards, position, seed) => {
+    if (streamedRow !== undefined)
+      return Array.from({ length: rows }, (_, row) => streamedRow(position * rows + row))
     let epochs = rowsByShard.get(shard)
     if (epochs?.seed !== seed) {
       const { start, length } = shardAt(train.length, shard, shards)
@@ -54,7 +65,7 @@ export function readConversations(train: Tokens, heldOut: Tokens, packing: Packi
     part:
       size &&
       ((rows, shard, shards, data, seed) => {
-        const spans = data.map(({ position, steps }) => [position * rows, (position + steps) * rows] as const)
+        const spans = spansOf(data, rows)
         const rowAt = (number: number) => conversations(1, shard, shards, number, seed)[0]
         const packed = packInOrder(conversationsIn(spans, rowAt), size)
         const startedRows = spans.flatMap(([from, to]) => integersIn(from, to))
@@ -79,6 +90,13 @@ const shuffled = (sequences: readonly Sequence[], key: number): Sequence[] =>
 
 const integersIn = (from: number, to: number): number[] =>
   Array.from({ length: Math.ceil(to) - Math.ceil(from) }, (_, i) => Math.ceil(from) + i)
+
+const spansOf = (data: readonly Interval[], batch: number) =>
+  data.map(({ position, steps }) => [position * batch, (position + steps) * batch] as const)
+
+/** The numbers of all rows that a step may take conversations from, whether its batch is split between or within rows. */
+export const rowsTouched = (data: readonly Interval[], batch: number): number[] =>
+  spansOf(data, batch).flatMap(([from, to]) => integersIn(Math.floor(from), to + 1))
 
 /**
  * Returns the conversations in fractional ranges of rows. The conversations of row r have evenly spaced positions in

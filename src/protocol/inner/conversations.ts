@@ -72,8 +72,8 @@ export function sampleConversations(
 }
 
 /** A row that can still take sequences. */
-interface OpenRow {
-  readonly sequences: Sequence[]
+interface OpenRow<Item> {
+  readonly items: Item[]
   /** The sequence that was added last, with which the next one may share a prefix. */
   last: TokenArray | undefined
   /** The numbers of slots and targets that are still free. */
@@ -86,34 +86,45 @@ const maxOpenRows = 16
 
 /**
  * Packs sequences greedily. Each goes into the open row with which it shares the longest prefix, among those that have
- * room; ties go to the oldest row. A sequence that exceeds `size` gets a row of its own.
- *
- * @param size undefined to put each sequence into a separate row
+ * room; ties go to the oldest row. A sequence that exceeds the size gets a row of its own.
  */
+export class RowPacker<Item> {
+  readonly rows: Item[][] = []
+  readonly #open: OpenRow<Item>[] = []
+
+  /** @param size undefined to put each sequence into a separate row */
+  constructor(
+    private readonly size: RowSize = { slots: 0, targets: 0 },
+    private readonly maxRows = Number.POSITIVE_INFINITY,
+  ) {}
+
+  /** @returns false if the sequence would need one row too many */
+  add(item: Item, ids: TokenArray, targets: number): boolean {
+    const slotsIn = ({ last }: OpenRow<Item>) => ids.length - 1 - sharedSlots(last, ids)
+    let [row] = this.#open
+      .filter((one) => targets <= one.targets && slotsIn(one) <= one.slots)
+      .sort((a, b) => slotsIn(a) - slotsIn(b))
+    if (row === undefined) {
+      if (this.rows.length === this.maxRows) return false
+      row = { items: [], last: undefined, ...this.size }
+      this.rows.push(row.items)
+      if (this.#open.push(row) > maxOpenRows) this.#open.shift()
+    }
+    row.slots -= slotsIn(row)
+    row.targets -= targets
+    row.last = ids
+    row.items.push(item)
+    return true
+  }
+}
+
 export function packIntoRows(
   tokens: Tokens,
   sequences: readonly Sequence[],
   size: RowSize | undefined,
 ): Sequence[][] {
   if (size === undefined) return sequences.map((one) => [one])
-  const rows: Sequence[][] = []
-  const open: OpenRow[] = []
-  for (const sequence of sequences) {
-    const ids = tokensOfSequence(tokens, sequence)
-    const slotsIn = ({ last }: OpenRow) => ids.length - 1 - sharedSlots(last, ids)
-    const { targets } = sequence
-    let [row] = open
-      .filter((one) => targets <= one.targets && slotsIn(one) <= one.slots)
-      .sort((a, b) => slotsIn(a) - slotsIn(b))
-    if (row === undefined) {
-      row = { sequences: [], last: undefined, ...size }
-      rows.push(row.sequences)
-      if (open.push(row) > maxOpenRows) open.shift()
-    }
-    row.slots -= slotsIn(row)
-    row.targets -= targets
-    row.last = ids
-    row.sequences.push(sequence)
-  }
-  return rows
+  const packer = new RowPacker<Sequence>(size)
+  for (const one of sequences) packer.add(one, tokensOfSequence(tokens, one), one.targets)
+  return packer.rows
 }

@@ -7,6 +7,7 @@ import type { TokenSplit } from '../ports/trainer.js'
 import { batchOf, type DataLoader, heldOutBatches, heldOutRows, shardAt, shardSizes } from './batches.js'
 import { readConversations } from './conversation-reading.js'
 import { recordAt, recordCount } from './sample-records.js'
+import type { StreamedRows } from './streamed-rows.js'
 
 type Parts<Kind> = Readonly<Record<'train' | 'heldOut', Kind>>
 /** A corpus that is open for reading. */
@@ -21,8 +22,10 @@ export function createDataLoader(
   { sample, packing, skipped, ...parts }: ReadableSplit,
   rowLength: number,
   promptDropout?: number,
+  streamedRow?: StreamedRows['row'],
 ): DataLoader {
-  if (packing !== undefined) return readConversations(parts.train, parts.heldOut, packing, promptDropout)
+  if (packing !== undefined)
+    return readConversations(parts.train, parts.heldOut, packing, promptDropout, streamedRow)
   if (sample === undefined) return readText(parts, rowLength - 1, skipped)
   const { train, heldOut } = parts
   // Sample records are views of memory, so they cannot come from a file.

@@ -39,17 +39,15 @@ const sampleSize = 4_000
 /**
  * Chooses the context length, the row size and the number of rows per step.
  *
- * @param train the training tokens. If they have not been read, `unread` is their count, and all statistics are
- *   estimated from the validation set.
+ * @param streamedTokens the length of an epoch, if `tokens` is only a sample of a streamed dataset
  */
 export function fitRows(
-  train: Tokens | { readonly unread: number },
+  tokens: Tokens,
   heldOut: Tokens,
   preferences: RowPreferences,
+  streamedTokens?: number,
 ): Fit {
-  const isUnread = 'unread' in train
-  const tokens = isUnread ? heldOut : train
-  const parts = isUnread || train === heldOut ? [heldOut] : [train, heldOut]
+  const parts = tokens === heldOut ? [heldOut] : [tokens, heldOut]
   const find = (context: number) => parts.map((part) => [...sequencesIn(part, context)])
   const context = chooseContext(find(preferences.contexts[1]).flat(), preferences)
   const found = find(context)
@@ -66,16 +64,19 @@ export function fitRows(
 
   const count = Math.min(sampleSize, trained.length)
   const sample = Array.from({ length: count }, (_, i) => trained[Math.floor((i * trained.length) / count)])
-  const largest = isUnread
-    ? { slots: context, targets: context }
-    : { slots: maxOf(all, ({ length }) => length - 1), targets: maxOf(all, ({ targets }) => targets) }
+  const largest =
+    streamedTokens !== undefined
+      ? { slots: context, targets: context }
+      : { slots: maxOf(all, ({ length }) => length - 1), targets: maxOf(all, ({ targets }) => targets) }
   const sized = (minimum: RowSize) =>
     preferences.packs && count > 0 ? chooseRowSize(tokens, sample, minimum, preferences.batch) : undefined
   const full = sized(largest)
   const row = full && { slots: full.slots, targets: full.targets }
   const fill = preferences.trims ? sized({ slots: 0, targets: 0 }) : undefined
   const perRow = count / Math.max(1, packIntoRows(tokens, sample, fill ?? row).length)
-  const conversations = Math.round(trained.length * (isUnread ? train.unread / heldOut.length : 1))
+  const conversations = Math.round(
+    trained.length * (streamedTokens === undefined ? 1 : streamedTokens / tokens.length),
+  )
   const rows = Math.round(conversations / perRow)
   const answerTokens = Math.round(mean(sample.map(({ targets }) => targets)))
   return {

@@ -81,6 +81,12 @@ export class TokenFeed implements TokenStream {
     this.#origins = origins
   }
 
+  /** Takes the cursors that a site has kept of its only shard. Without a leader, it goes on after the last. */
+  restore(cursors: readonly Cursor[]): void {
+    for (const cursor of cursors) this.#trailOf(0).cursors.set(cursor.block, cursor)
+    this.#next = { shard: 0, position: Math.ceil((cursors.at(-1)?.block ?? 0) / this.#blocksIn(1)) }
+  }
+
   async tokensOf(shard: number, block: number): Promise<TokenArray> {
     const { cursors } = this.#trailOf(shard)
     let cursor = this.#cursorBefore(shard, block)

@@ -53,8 +53,7 @@ export type BulkName =
   | { readonly kind: 'payload'; readonly hash: Hash }
   /** The run's corpus as 16-bit little-endian token ids, with the validation set at the end. */
   | { readonly kind: 'corpus' }
-  /** One shard or the validation set of a corpus that peers read by shards, in the same format. */
-  | { readonly kind: 'shard'; readonly shard: number }
+  /** The validation set of a streamed dataset, in the same format. */
   | { readonly kind: 'held-out' }
   /** The block of a streamed dataset that begins at this cursor, and the list of that dataset's files. */
   | { readonly kind: 'block'; readonly shard: number; readonly cursor: Cursor }

@@ -166,7 +166,7 @@ export const dataSchema = z.strictObject({
   tokens: count
     .optional()
     .describe(
-      'Streams the dataset, whatever its size, and counts this many tokens as an epoch. A run that goes on beyond them reads unseen tokens for as long as there are any. By default an epoch is the whole dataset, or at most 100,000,000 tokens with `epochs: auto`. Conversations are not streamed: only this many tokens of them are read, by default 100,000,000 of a dataset over 1 GiB.',
+      'Streams the dataset, whatever its size, and counts this many tokens as an epoch. A run that goes on beyond them reads unseen tokens for as long as there are any. By default an epoch is the whole dataset, or at most 100,000,000 tokens with `epochs: auto`.',
     ),
   heldOut: z
     .number()

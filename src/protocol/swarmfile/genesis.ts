@@ -43,7 +43,7 @@ const packingSchema = z.strictObject({
 /** Identifies the corpus by content, as machines may keep it under different paths. */
 const dataManifestSchema = z.strictObject({
   content: contentSchema.describe(
-    'Hash of the token ids, by which peers without the text request them from members. If peers read shards, hash of the first part of each file.',
+    'Hash of the token ids, by which peers without the text request them from members.',
   ),
   vocabulary: z.number().int().positive(),
   tokenizer: contentSchema
@@ -54,18 +54,10 @@ const dataManifestSchema = z.strictObject({
     .regex(/^[0-9a-f]{40}$/)
     .optional()
     .describe('Commit of the dataset, if the corpus comes from Hugging Face.'),
-  byShards: z
-    .strictObject({
-      heldOut: contentSchema.describe('Hash of the held-out token ids, the only ones that every peer has.'),
-    })
-    .optional()
-    .describe(
-      'Set if each peer reads only the shards that it trains on, so that no peer can provide the whole corpus.',
-    ),
   stream: z
     .strictObject({
       heldOut: contentSchema.describe('Hash of the held-out token ids.'),
-      blockTokens: count.describe('Length of the blocks in which shards are read.'),
+      blockTokens: count.describe('Rows of the blocks in which shards are read, times the context length.'),
       tokens: count.describe('Estimated number of training tokens in all files.'),
     })
     .optional()

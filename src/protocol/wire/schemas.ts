@@ -35,7 +35,6 @@ export const bulkNameSchema = exactly<BulkName>()(
     z.strictObject({ kind: z.literal('snapshot'), version: whole }),
     z.strictObject({ kind: z.literal('payload'), hash: hashSchema }),
     z.strictObject({ kind: z.literal('corpus') }),
-    z.strictObject({ kind: z.literal('shard'), shard: whole }),
     z.strictObject({ kind: z.literal('held-out') }),
     z.strictObject({ kind: z.literal('block'), shard: whole, cursor: cursorSchema }),
     z.strictObject({ kind: z.literal('file-list') }),

@@ -6,12 +6,14 @@ import type { TokenArray } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import { copyInto, copyOf, fill, sliceOf, type Vector } from '../../base/vectors.js'
 import type { DataLoader } from '../../protocol/inner/batches.js'
+import { rowsTouched } from '../../protocol/inner/conversation-reading.js'
 import { withDocumentMask } from '../../protocol/inner/document-mask.js'
 import { localStep } from '../../protocol/inner/local-step.js'
 import { flatBatch, type ReplaySample } from '../../protocol/inner/packed-row.js'
 import { createDataLoader } from '../../protocol/inner/reading.js'
 import { placeholderSample, withReplay } from '../../protocol/inner/replay.js'
 import { dataAt, maxSteps, positionAt, rowsAt, shouldContinue } from '../../protocol/inner/round-plan.js'
+import { StreamedRows } from '../../protocol/inner/streamed-rows.js'
 import { StreamedBatches } from '../../protocol/inner/token-stream.js'
 import { isLarge } from '../../protocol/outer/memory.js'
 import {
@@ -87,27 +89,35 @@ type TrainedModel = Architecture &
  * The batches of a trainer.
  *
  * @param replayed gives the conversations that fill up its rows
- * @param streamed gives the text of the current step instead, if the dataset is streamed
+ * @param streamed has the data of the current step, if the dataset is streamed
  */
 export function dataOf(
   model: TrainedModel,
   setup: TrainerSetup,
   replayed: () => readonly ReplaySample[],
-  streamed?: () => Int32Array,
+  streamed: StreamedBatches | StreamedRows | null = null,
 ): DataLoader {
   const { replay, documentEnd, inner } = setup
   const rowLength = (replay ?? documentEnd) === undefined ? model.rowLength : textOf(model).context + 1
-  const read = createDataLoader(openSplit(setup.tokens), rowLength, inner.promptDropout)
-  const plain = streamed === undefined ? read : { ...read, batch: streamed }
+  const row = streamed instanceof StreamedRows ? streamed.row : undefined
+  const read = createDataLoader(openSplit(setup.tokens), rowLength, inner.promptDropout, row)
+  const plain = streamed instanceof StreamedBatches ? { ...read, batch: () => streamed.current } : read
   const data = documentEnd === undefined ? plain : withDocumentMask(plain, rowLength - 1, documentEnd)
   return replay === undefined ? data : withReplay(data, rowLength - 1, replay, replayed)
+}
+
+function streamedOf(model: TrainedModel, { tokens: { stream, packing }, inner, seed }: TrainerSetup) {
+  if (stream === undefined) return null
+  return packing === undefined
+    ? new StreamedBatches(stream, { batch: inner.batch, context: textOf(model).context }, seed)
+    : new StreamedRows(stream, packing, seed, inner.promptDropout)
 }
 
 export class LocalTrainer {
   readonly #size: number
   readonly #data: DataLoader
   /** Null unless the training data is streamed. */
-  readonly #streamed: StreamedBatches | null
+  readonly #streamed: StreamedBatches | StreamedRows | null
   readonly #pace: Pace
   readonly #state: TrainingState
   /** The buffer for the parameters in inference. ONNX Runtime does not accept shared memory for it. */
@@ -126,15 +136,8 @@ export class LocalTrainer {
   ) {
     this.#size = model.layout.size
     const placeholders = setup.replay ? [placeholderSample(setup.replay)] : []
-    const { stream } = setup.tokens
-    const shape = stream && { batch: setup.inner.batch, context: textOf(model).context }
-    this.#streamed = stream && shape ? new StreamedBatches(stream, shape, setup.seed) : null
-    this.#data = dataOf(
-      model,
-      setup,
-      () => this.#replayed ?? placeholders,
-      stream && (() => this.#streamed!.current),
-    )
+    this.#streamed = streamedOf(model, setup)
+    this.#data = dataOf(model, setup, () => this.#replayed ?? placeholders, this.#streamed)
     this.#pace = new Pace(setup, performance.now())
     this.#state = new TrainingState(this.#size, large)
   }
@@ -168,6 +171,7 @@ export class LocalTrainer {
     this.#checkSize(theta, 'theta')
     const begin = (engine: Engine) => engine.train(theta, freshInner(this.#size))
     return this.#on('the calibration', begin, async (session) => {
+      if (this.#streamed instanceof StreamedRows) this.#streamed.standIn()
       const tokens = this.#batch(0, 0)
       const operations = this.model.operations * this.setup.inner.batch
       const times: number[] = []
@@ -380,8 +384,7 @@ export class LocalTrainer {
       await session.update(half, learningRate, plan?.adamw)
       return { loss: null, learningRate, gradient: null }
     }
-    const rowsOf = (one: number) => rowsAt(round, Math.min(one, maxSteps(round)), this.setup.inner.batch)
-    await this.#streamed?.read(round.shard, rowsOf(step), rowsOf(step + 1))
+    await this.#streamed?.read(round.shard, this.#rowsAt(round, step), this.#rowsAt(round, step + 1))
     const tokens = batches.take(step)
     if (given.kind === 'gradient' || half !== undefined || average !== undefined) {
       const { gradient, ...metrics } = await session.gradient(tokens)
@@ -405,6 +408,14 @@ export class LocalTrainer {
     return { ...metrics, learningRate, gradient: null }
   }
 
+  /** The rows that a stream has to get ready for a step, or for the last one. */
+  #rowsAt(round: Round, step: number): number[] {
+    const [last, { batch }] = [Math.min(step, maxSteps(round)), this.setup.inner]
+    return this.#streamed instanceof StreamedRows
+      ? rowsTouched(dataAt(round, last), batch)
+      : rowsAt(round, last, batch)
+  }
+
   #batch(shard: number, place: number, order = this.setup.seed): Int32Array {
     const { shards, inner } = this.setup
     return this.#data.batch(inner.batch, shard, shards, place, order)
@@ -416,7 +427,7 @@ export class LocalTrainer {
     if (plan?.batch !== undefined && inner.split && this.#data.part !== undefined)
       return this.#data.part(inner.batch, shard, shards, dataAt(round, step), seed).batch
     const [{ position, steps }] = dataAt(round, step)
-    if (this.#streamed !== null || (Number.isInteger(position) && steps === 1))
+    if (this.#streamed instanceof StreamedBatches || (Number.isInteger(position) && steps === 1))
       return this.#batch(shard, position, order)
     const rows = rowsAt(round, step, inner.batch)
     return flatBatch(rows.map((row) => this.#data.batch(1, shard, shards, row, order)))

@@ -10,7 +10,7 @@ import { settledTemplate, withDate, withVariables } from '../../../src/data/chat
 import { CorpusStats } from '../../../src/data/corpus-stats.js'
 import type { Reading } from '../../../src/data/formats/documents.js'
 import { AnswerStream } from '../../../src/data/text-stream.js'
-import { joined, markedTokens } from '../../../src/data/tokenize.js'
+import { markedTokens } from '../../../src/data/tokenize.js'
 import type { Tokenizer } from '../../../src/data/tokenizer.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
 import { ggufTokenizer } from '../../../src/data/tokenizers/gguf.js'
@@ -63,7 +63,7 @@ describe('The tokens before an answer', () => {
     "{% for m in messages %}{{ '<m>\\n' + m.content + '</s>\\n' }}{% endfor %}{{ '<m>\\n' if add_generation_prompt }}"
   const tokensOf = (messages: readonly Message[], tokenizer: Tokenizer) =>
     markedTexts(templateOf(source), { messages, column: '' }, '', tokenizer).map((text) => [
-      ...joined([...markedTokens(text, tokenizer, true)]),
+      ...markedTokens(text, tokenizer),
     ])
 
   for (const style of ['phi', 'llama', 'mistral', 'gemma'] as const)

@@ -1,9 +1,10 @@
 // From blocks to batches: reading ahead, the cache on disk, and the rows of a step.
 import assert from 'node:assert/strict'
-import { readdirSync, truncateSync } from 'node:fs'
+import { appendFileSync, readdirSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { cachedBlocks } from '../../../src/peer/dataset/stream/block-cache.js'
+import { ownCursors } from '../../../src/peer/dataset/stream/own-cursors.js'
 import { type ReadBlock, TokenFeed } from '../../../src/protocol/inner/token-feed.js'
 import { StreamedBatches } from '../../../src/protocol/inner/token-stream.js'
 import { corpusOf, sourcesOf } from '../../../src/protocol/swarmfile/mixture.js'
@@ -27,6 +28,25 @@ function countingFeed(isDown = () => false) {
   feed.useFor(12)
   return { feed, read, reads, clock }
 }
+
+describe("A site's own cursors", () => {
+  const folder = datasetFolder()
+
+  it('spare it the blocks before, except for a line that is cut short or of another dataset', async () => {
+    const path = join(folder(), 'cursors.txt')
+    const { add } = await ownCursors(path, 'a')
+    for (const block of [1, 2, 1, 3]) await add(cursorAt(block))
+    appendFileSync(path, '\na 4 [4')
+    await (await ownCursors(path, 'b')).add(cursorAt(5))
+    const { known } = await ownCursors(path, 'a')
+    assert.deepEqual(known, [1, 2, 3].map(cursorAt))
+    const { feed, reads } = countingFeed()
+    feed.restore(known)
+    await feed.tokensOf(0, 5)
+    assert.deepEqual(reads, [3, 4, 5])
+    assert.equal(feed.continued({ shard: 0, position: 0, steps: 5 }, 0).position, 10)
+  })
+})
 
 describe('The feed of a streamed dataset', () => {
   const round = { shard: 0, position: 20, steps: 5 }

@@ -1,10 +1,12 @@
 // Streaming a dataset: what its shards contain, in which order, and what becomes of damaged files.
+
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import fc from 'fast-check'
 import { parquetWriteBuffer } from 'hyparquet-writer'
 import { sum } from '../../../src/base/statistics.js'
+import { isTooLarge } from '../../../src/data/corpus.js'
 import { sectionsOf } from '../../../src/data/stream/sections.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
 import { gpt2 } from '../../../src/data/tokenizers/gpt2.js'
@@ -251,5 +253,13 @@ describe('Files of token ids', () => {
     await assert.rejects(openStream(write({ 'a.npy': npy('<f4', Float32Array.from(ids)) })), {
       message: /not one of token ids/,
     })
+  })
+})
+
+describe('A dataset', () => {
+  it('is streamed if its decompressed text is too large for memory', () => {
+    const of = (name: string, megabytes: number) => isTooLarge([{ name, bytes: megabytes * 1e6 }])
+    assert.deepEqual([of('a.txt', 900), of('a.txt', 1100)], [false, true])
+    assert.deepEqual([of('a.parquet', 500), of('a.parquet', 600), of('a.json.gz', 600)], [false, true, true])
   })
 })

@@ -11,6 +11,7 @@ import { surveyDataset } from '../../../src/data/stream/survey.js'
 import type { Tokenizer } from '../../../src/data/tokenizer.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
 import { type Block, firstCursor } from '../../../src/protocol/inner/token-stream.js'
+import type { Packing } from '../../../src/protocol/swarmfile/genesis.js'
 import { sourcesOf } from '../../../src/protocol/swarmfile/mixture.js'
 
 /** Gives each test an empty folder, and returns a function that writes files there. Call this in a `describe`. */
@@ -45,6 +46,9 @@ interface Settings {
   readonly blockTokens?: number
   readonly tokenizer?: Tokenizer
   readonly column?: string
+  /** For conversations. */
+  readonly packing?: Packing
+  readonly template?: string
 }
 
 export async function openStream(corpus: string, settings: Settings = {}) {
@@ -55,7 +59,10 @@ export async function openStream(corpus: string, settings: Settings = {}) {
     blockTokens = 4_096,
     tokenizer = byteTokenizer,
     column,
+    packing,
+    template,
   } = settings
+  const isApart = packing !== undefined
   const found = await Promise.all(
     sourcesOf(corpus).map(async (source) => ({
       ...source,
@@ -66,8 +73,8 @@ export async function openStream(corpus: string, settings: Settings = {}) {
       ),
     })),
   )
-  const reading = { column: column ?? 'text' }
-  const survey = await surveyDataset(found, { ...reading, shards, heldOut, seed, tokenizer })
+  const reading = { column: column ?? 'text', template }
+  const survey = await surveyDataset(found, { ...reading, shards, heldOut, seed, tokenizer, isApart })
   const damage: string[] = []
   const sources = survey.list.sources.map((source, i) => ({
     share: source.share,
@@ -77,11 +84,12 @@ export async function openStream(corpus: string, settings: Settings = {}) {
       reading,
       documents: documentReader({}, tokenizer),
       ids: source.ids,
+      isApart,
       open: localFiles(found[i].corpus),
     }),
     onDamage: (_: unknown, { message }: Error) => damage.push(message),
   }))
-  const newReader = () => new ShardReader(sources, blockTokens, false)
+  const newReader = () => new ShardReader(sources, { blockTokens, isWide: isApart, packing })
 
   /** A shard's blocks up to the one in which it begins to repeat itself. */
   const blocksOf = async (shard: number, most = Number.POSITIVE_INFINITY): Promise<Block[]> => {

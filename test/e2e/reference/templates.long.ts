@@ -14,7 +14,7 @@ import { ollamaPrompt } from '../../../src/data/chat/ollama/translation.js'
 import { templateOf } from '../../../src/data/chat/template.js'
 import { settledTemplate } from '../../../src/data/chat/template-settings.js'
 import { CorpusStats } from '../../../src/data/corpus-stats.js'
-import { joined, markedTokens } from '../../../src/data/tokenize.js'
+import { markedTokens } from '../../../src/data/tokenize.js'
 import type { Tokenizer } from '../../../src/data/tokenizer.js'
 import { openStoredModel } from '../../../src/peer/checkpoints/stored-model.js'
 import { describeModel } from '../../../src/peer/checkpoints/trained-model.js'
@@ -127,9 +127,7 @@ function trainOn({ messages, tools }: Chat, template: string | undefined, tokeni
     { messages, tools, column: '' },
     { template, tokenizer, found, checksExport: true },
   )
-  const tokens = documents
-    .slice(-1)
-    .flatMap(({ bytes }) => [...joined([...markedTokens(bytes, tokenizer, true)])])
+  const tokens = documents.slice(-1).flatMap(({ bytes }) => [...markedTokens(bytes, tokenizer)])
   const from = tokens.findLastIndex((token) => token < 0) + 1
   const asked = messages
     .slice(0, -1)

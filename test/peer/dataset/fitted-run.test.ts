@@ -214,7 +214,7 @@ describe('A new run', () => {
     assert.equal(await warnings('Where? '.repeat(20), { positions: 2048 }), '')
   })
 
-  it('reads conversations by shards too', async () => {
+  it('fits rows to streamed conversations too', async () => {
     const { genesis, dataset } = await founded(chats(900), 'run.data.tokens=40000')
     assert.equal(genesis.run.data.shards, 8)
     assert.ok(Math.abs((genesis.data.packing?.conversations ?? 0) - 40000 / 90) < 30)

@@ -58,7 +58,7 @@ describe('A run on a dataset from Hugging Face', () => {
     assert.equal((await nest.start({ ...anser, resume: true }).ended).kind, 'finished')
   })
 
-  it('fetches the shards of conversations for its rounds, and no others', async () => {
+  it('streams conversations', async () => {
     const names = [0, 1, 2, 3].map((i) => `train-0000${i}-of-00004.jsonl`)
     const parts = [...names, 'validation-00000-of-00001.jsonl'].map((name) => [name, chats(name)])
     const stored = { name: 'geese/stories', revisions: { main: commit }, files: Object.fromEntries(parts) }
@@ -70,10 +70,7 @@ describe('A run on a dataset from Hugging Face', () => {
     try {
       assert.equal((await anser.ended).kind, 'finished')
       const genesis = parseGenesis(await readFile(runPaths(nest.folder('anser')).genesis, 'utf8'))
-      assert.ok(genesis.data.byShards)
-      const trained = new Set(anser.of('assigned').map(({ shard }) => shard))
-      // One more for the validation set.
-      assert(large.ranges.length > 1 && large.ranges.length <= 1 + trained.size && trained.size < 4)
+      assert.ok(genesis.data.stream && genesis.data.packing)
     } finally {
       await large.close()
     }

@@ -23,7 +23,7 @@ describe("A site's dataset", () => {
 
   it('is given to nobody who asks for it, in whatever parts', async () => {
     const { serve } = new CorpusCopy(withoutText((await loaded()).dataset), 1)
-    for (const name of [{ kind: 'corpus' }, { kind: 'held-out' }, { kind: 'shard', shard: 0 }] as const)
+    for (const name of [{ kind: 'corpus' }, { kind: 'held-out' }, { kind: 'file-list' }] as const)
       assert.equal(await serve(name), null)
     assert.notEqual(await serve({ kind: 'tokenizer' }), null)
   })

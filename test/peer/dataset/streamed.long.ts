@@ -1,13 +1,16 @@
-// Real peers on a streamed dataset: from the hub through an outage, from members, and with a damaged file.
+// Real peers on a streamed dataset: from the hub through an outage, from members, with a damaged file, and
+// on conversations and archives.
 import assert from 'node:assert/strict'
-import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
+import { formatOf, type StreamManifest } from '../../../src/peer/dataset/stream/dataset-stream.js'
 import { peerPaths, runPaths } from '../../../src/peer/store/run-paths.js'
 import { parseGenesis } from '../../../src/protocol/swarmfile/genesis.js'
 import { decodeBlock } from '../../../src/protocol/wire/block.js'
 import { type OpenTrainer, openTrainer } from '../../../src/training/engine/threads/thread-trainer.js'
+import { zipOf } from '../../data/documents/written.js'
 import { HubServer } from '../../data/hub/hub-server.js'
 import { documentsIn, webDataset } from '../../data/hub/web-dataset.js'
 import { documents, jsonLines } from '../../data/stream/streams.js'
@@ -40,12 +43,12 @@ describe('A run on a streamed dataset', () => {
 
   /** The text of the blocks in a peer's cache, by shard and number. */
   async function blocksOf(name: string): Promise<Map<string, string>> {
-    const { blockTokens } = (await genesisOf(name)).data.stream!
+    const format = formatOf((await genesisOf(name)).data as StreamManifest)
     const folder = peerPaths(nest.folder(name), name).blocks
     const blocks = new Map<string, string>()
     for (const file of await readdir(folder)) {
-      const { tokens } = decodeBlock(await readFile(join(folder, file)), { blockTokens, isWide: false })
-      blocks.set(file.replace(/-\w+$/, ''), byteTokenizer.decode(tokens))
+      const { tokens } = decodeBlock(await readFile(join(folder, file)), format)
+      blocks.set(file.replace(/-\w+$/, ''), format.packing ? tokens.join() : byteTokenizer.decode(tokens))
     }
     return blocks
   }
@@ -172,6 +175,46 @@ describe('A run on a streamed dataset', () => {
     assert.ok(fetched.size > 1)
     for (const [block, text] of fetched) assert.equal(served.get(block), text)
   })
+
+  const chats = Array.from({ length: 2_000 }, (_, i) =>
+    JSON.stringify({ prompt: `Goose ${i}?`, completion: 'It flies south.' }),
+  ).join('\n')
+  for (const [name, content] of Object.entries({
+    'chats.jsonl': chats,
+    'chats.zip': zipOf({ 'chats.jsonl': chats }),
+    'texts.zip': zipOf({ 'a.jsonl': jsonLines(documents('web', 900)), 'b.txt': sentences }),
+  }))
+    it(`learns from ${name}, serves it to a worker without the file, and resumes where it was`, async () => {
+      const corpus = nest.folder(name)
+      await writeFile(corpus, content)
+      const swarm = tinySwarm(
+        { ...endless, data: { shards: 2, tokens: 50_000 }, localSteps: 10, replicas: 1 },
+        ['anser', 'branta'],
+      )
+      const options = { name: 'anser', founder: true, swarm, corpus, ...real }
+      const anser = nest.start(options)
+      const branta = nest.start({ name: 'branta', corpus: null, ...(await ticketOf(anser)), ...real })
+      for (const name of ['anser', 'branta'])
+        await anser.next('assigned', ({ worker, position }) => worker === name && position > 40)
+      await branta.stop()
+      await anser.stop()
+      const { data } = await genesisOf('anser')
+      assert.equal(data.packing !== undefined && data.learned === 'answers', name.startsWith('chats'))
+      const [served, fetched] = [await blocksOf('anser'), await blocksOf('branta')]
+      assert.ok(fetched.size > 1)
+      for (const [block, text] of fetched) assert.equal(served.get(block), text)
+      for (const losses of [anser, branta].map((peer) => peer.of('contributed').map(({ loss }) => loss)))
+        assert.ok(losses.at(-1)! < losses[0] && losses[0] > 3, String(losses))
+
+      await rm(peerPaths(nest.folder('anser'), 'anser').blocks, { recursive: true })
+      const resumed = nest.start({ ...options, resume: true })
+      const { shard, position, assignment } = await resumed.next('assigned')
+      await resumed.next('applied', (one) => one.assignment === assignment)
+      await resumed.stop()
+      const again = await blocksOf('anser')
+      assert.ok(position > 0 && again.size > 0 && !again.has(`${shard}-0`), [...again.keys()].join())
+      for (const [block, text] of again) assert.equal(served.get(block) ?? text, text)
+    })
 
   it('skips a truncated file with a warning, accepts its repair, and refuses another dataset', async () => {
     const swarm = tinySwarm({ ...endless, data: { shards: 1, tokens: 20_000, heldOut: 0 }, localSteps: 50 })

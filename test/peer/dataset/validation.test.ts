@@ -45,7 +45,7 @@ async function load(files: Record<string, string>, data: object = {}) {
     run,
     dataset,
     look: looks[0],
-    train: numbersIn(dataset.tokens.train),
+    train: numbersIn(dataset.sample ?? dataset.tokens.train),
     held: numbersIn(dataset.tokens.heldOut),
   }
 }
@@ -69,9 +69,8 @@ describe('A validation file', () => {
       )
     })
 
-    it(`of ${write.name} is sampled from start to end if the corpus is read by shards`, async () => {
+    it(`of ${write.name} is sampled from start to end if the corpus is streamed`, async () => {
       const { held } = await load(files(write), { tokens: 8_000 })
-      assert.ok(held.length < 60)
       assert.equal(new Set(held.map((n) => Math.floor(n / 50))).size, 4)
     })
   }

@@ -72,15 +72,14 @@ describe('Special tokens', () => {
         const path = join(folder, 'corpus.jsonl')
         if (corpus !== null) await writeFile(path, corpus)
         const dataset = await loadDataset(run, corpus === null ? 'builtin' : path, silentListener)
-        await dataset.ensureShard?.(0, () => [])
         return { ...dataset, ofJoiner: await datasetOfTokens(run, dataset.tokens, dataset.manifest) }
       })
-    const beginning = ({ tokens, tokenizer }: Dataset): string =>
-      tokenizer!.decode([...openTokens(tokens.train).subarray(0, 60)].map(idOf))
+    const beginning = ({ tokens, sample, tokenizer }: Dataset): string =>
+      tokenizer!.decode([...openTokens(sample ?? tokens.train).subarray(0, 60)].map(idOf))
 
     for (const [how, set] of [
       ['as a whole', []],
-      ['by shards', ['run.data.tokens=2000']],
+      ['as a stream', ['run.data.tokens=2000']],
     ] as const)
       it(`has each text between BOS and eos, if they are read ${how}`, async () => {
         assert.match(beginning(await loaded(bosModel, texts, set)), /^(<\|bos\|>A wren\.<\|eos\|>){3}/)

@@ -49,7 +49,6 @@ function executorOver(methods: Partial<Mesh>, fragments = 1) {
     world: realWorld,
     dispatch: events.dispatch,
     fail: unexpected,
-    ensureShard: () => Promise.resolve(),
   })
   rounds.restore({ contributions: [{ ...made, residual: null }], residual: null })
   const contributions = new Contributions(

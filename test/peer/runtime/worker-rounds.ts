@@ -51,7 +51,6 @@ export function roundsOf(
 ) {
   const events = new Events()
   const account = new UsageMeter(() => 0)
-  const ensureShard = () => Promise.resolve()
   const { dispatch } = events
   return {
     events,
@@ -63,7 +62,6 @@ export function roundsOf(
       world: realWorld,
       dispatch,
       fail,
-      ensureShard,
       encode: (uncoded) => encodeGradient(uncoded, realWorld),
       ...rest,
     }),

@@ -27,10 +27,6 @@ describe("A tab's text", () => {
       { only }: FetchOptions = {},
     ): Promise<Uint8Array> => {
       asked.push({ name, donors, only })
-      if (name.kind === 'shard')
-        return new Uint8Array(
-          tokens.slice((name.shard * trainTokens) / shards, ((name.shard + 1) * trainTokens) / shards).buffer,
-        )
       // Parts that were not requested may be missing.
       const { from, to } = only ?? { from: 0, to: tokens.byteLength }
       const bytes = new Uint8Array(tokens.byteLength)
@@ -62,22 +58,10 @@ describe("A tab's text", () => {
     assert.deepEqual((split.train as Uint16Array).slice(0, end), tokens.slice(0, end))
   })
 
-  it('is requested by shard number if no peer has the whole corpus', async () => {
-    const { tokens: split, ensureShard } = await textFor(source({ byShards: { heldOut: '' } }), true)
-    await ensureShard(3, [replica])
-    assert.deepEqual(asked[0].name, { kind: 'shard', shard: 3 })
-    const begin = (3 * trainTokens) / shards
-    assert.deepEqual((split.train as Uint16Array).slice(begin), tokens.slice(begin, trainTokens))
-  })
-
-  it('is downloaded at once if threads cannot share memory, and refused if it is too large for that', async () => {
+  it('is downloaded at once if threads cannot share memory', async () => {
     const { tokens: split } = await textFor(source(), false)
     assert.deepEqual(split.train, tokens.slice(0, trainTokens))
     assert.deepEqual(split.heldOut, tokens.slice(trainTokens))
-    await assert.rejects(
-      textFor(source({ byShards: { heldOut: '' } }), false),
-      /too large .*: ask for a link that begins with https/,
-    )
   })
 
   it('has a size that counts what is downloaded before the first round', () => {

@@ -45,7 +45,6 @@ export async function measureInt8(
   say: (what: string) => void,
 ): Promise<Int8Result> {
   const [{ run, dataset }] = await loadTexts(file, corpus)
-  await dataset.ensureShard?.(0, () => [])
   const start = await warmStartOf(run, dataset)
   const figures = runFigures({ run, ...start }, dataset)
   const options = { engine: 'onnx-cpu', device: null, threads: 1, slowdown: 1, microBatch: null }

@@ -1,16 +1,22 @@
 // A peer's access to a streamed dataset: the feed for its rounds, what it serves to members, and what it tells its user.
 
 import type { PeerId } from '../../../base/ids.js'
+import { contentName } from '../../../base/node/content-name.js'
 import { bytesOfToken, type TokenArray } from '../../../base/tokens.js'
 import { readerStamp } from '../../../data/manifest.js'
 import type { Tokenizer } from '../../../data/tokenizer.js'
 import { MemberBlocks } from '../../../protocol/inner/member-blocks.js'
 import { keptInMemory, type ReadBlock, TokenFeed } from '../../../protocol/inner/token-feed.js'
 import type { Cursor } from '../../../protocol/inner/token-stream.js'
-import type { DataManifest } from '../../../protocol/swarmfile/genesis.js'
+import { canonicalJson } from '../../../protocol/swarmfile/canonical-json.js'
+import { type DataManifest, type Genesis, originsOf } from '../../../protocol/swarmfile/genesis.js'
+import { isPrivate } from '../../../protocol/swarmfile/private.js'
 import { encodeBlock } from '../../../protocol/wire/block.js'
+import { predictionsOf } from '../../../training/model/config.js'
 import type { Reporter } from '../../reporter.js'
+import type { PeerPaths } from '../../store/run-paths.js'
 import { blockCacheBytes, cachedBlocks } from './block-cache.js'
+import { ownCursors } from './own-cursors.js'
 import type { ReaderThreads } from './reader-threads.js'
 
 export type StreamManifest = DataManifest & Required<Pick<DataManifest, 'stream'>>
@@ -18,9 +24,10 @@ export type StreamManifest = DataManifest & Required<Pick<DataManifest, 'stream'
 export const isStreamed = (manifest: DataManifest): manifest is StreamManifest =>
   manifest.stream !== undefined
 
-export const formatOf = ({ stream, tokenBytes }: StreamManifest) => ({
+export const formatOf = ({ stream, tokenBytes, packing }: StreamManifest) => ({
   blockTokens: stream.blockTokens,
   isWide: tokenBytes !== undefined,
+  packing,
 })
 
 /** A simulation has no folder, and its rounds may go back and forth between all shards. */
@@ -50,13 +57,22 @@ export class DatasetStream {
     })
   }
 
-  /** Gets ready for rounds. @param folder for the blocks that are read ahead */
-  start(folder: string): void {
-    const options = {
-      ...formatOf(this.manifest),
-      dataset: `${this.manifest.content} ${this.manifest.stream.blockTokens} ${readerStamp}`,
+  /** Gets ready for rounds. */
+  async start(paths: Pick<PeerPaths, 'blocks' | 'cursors'>, genesis: Genesis): Promise<void> {
+    const { content, stream, packing } = this.manifest
+    const { run } = genesis
+    this.feed.useFor((packing?.context ?? predictionsOf(run.model)) * run.inner.batch, originsOf(genesis))
+    const dataset = contentName(
+      new TextEncoder().encode(canonicalJson({ content, stream, packing, readerStamp })),
+    ).slice(0, 16)
+    const cached = cachedBlocks(paths.blocks, this.source.read, { ...formatOf(this.manifest), dataset })
+    const own = isPrivate(run) ? await ownCursors(paths.cursors, dataset) : null
+    if (own !== null) this.feed.restore(own.known)
+    this.#read = async (shard, cursor) => {
+      const block = await cached(shard, cursor)
+      await own?.add(block.next)
+      return block
     }
-    this.#read = cachedBlocks(folder, this.source.read, options)
     if (!(this.source instanceof MemberBlocks)) this.source.start()
   }
 
@@ -99,9 +115,17 @@ export function streamedDataset(
   tokenizer: Tokenizer,
   source: string,
 ) {
-  const train = { path: '', begin: 0, length: manifest.trainTokens, isWide: formatOf(manifest).isWide }
+  const { trainTokens: length, vocabulary, learned, packing } = manifest
+  const train = { path: '', begin: 0, length, isWide: formatOf(manifest).isWide }
   return {
-    tokens: { train, heldOut, vocabulary: manifest.vocabulary, stream: stream.feed },
+    tokens: {
+      train,
+      heldOut,
+      vocabulary,
+      ...(learned && { masksPrompts: true }),
+      ...(packing && { packing }),
+      stream: stream.feed,
+    },
     tokenizer,
     manifest,
     source,

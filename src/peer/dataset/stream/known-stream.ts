@@ -121,11 +121,11 @@ export async function knownStream(
     reporter.note(
       "This machine cannot read the run's dataset: fetching the tokens it needs from members. To use a local copy instead, pass its path with --corpus.",
     )
-  const { blockTokens } = manifest.stream
+  const format = formatOf(manifest)
   const places = sourcesOf(corpus ?? '').map((source) => source.corpus)
   const source = isReadable
-    ? new ReaderThreads({ data, fileList, places, blockTokens }, (message) => reporter.warn(message))
-    : new MemberBlocks(mesh, formatOf(manifest), setTimeout)
+    ? new ReaderThreads({ data, fileList, places, format }, (message) => reporter.warn(message))
+    : new MemberBlocks(mesh, format, setTimeout)
   const stream = new DatasetStream(source, manifest, fileList)
   return streamedDataset(
     stream,

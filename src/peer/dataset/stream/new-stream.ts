@@ -2,89 +2,72 @@
 
 import { contentName } from '../../../base/node/content-name.js'
 import { sum } from '../../../base/statistics.js'
+import { hasWideTokens, type TokenArray } from '../../../base/tokens.js'
 import { UserError } from '../../../base/user-error.js'
 import { isLarge, isTooLarge } from '../../../data/corpus.js'
-import type { CorpusListener, CorpusSource } from '../../../data/corpus-source.js'
-import { usualColumn } from '../../../data/formats/columns.js'
+import type { CorpusListener } from '../../../data/corpus-source.js'
 import { dataManifest, nameOfTokens, readerStamp } from '../../../data/manifest.js'
 import { fileListBytes } from '../../../data/stream/file-list.js'
 import { HasConversations } from '../../../data/stream/passages.js'
 import { type FoundSource, surveyDataset } from '../../../data/stream/survey.js'
 import { summarizePart } from '../../../data/summary.js'
-import { needsWide, type Tokenizer } from '../../../data/tokenizer.js'
+import type { Tokenizer } from '../../../data/tokenizer.js'
+import type { DataManifest } from '../../../protocol/swarmfile/genesis.js'
 import { maxSources } from '../../../protocol/swarmfile/mixture.js'
 import type { RunConfig } from '../../../protocol/swarmfile/run-schema.js'
 import { predictionsOf } from '../../../training/model/config.js'
-import { DatasetStream, streamedDataset } from './dataset-stream.js'
+import { DatasetStream, formatOf } from './dataset-stream.js'
 import { ReaderThreads } from './reader-threads.js'
 
 /** The default number of tokens from a large dataset, which keeps a few machines busy for hours. */
-export const usualTokens = 100_000_000
+const usualTokens = 100_000_000
 
 /** A block takes less than a second to tokenize. */
 const usualBlockTokens = 2 ** 18
 /** A small shard gets at least this many blocks, as its last block overlaps with the next epoch. */
 const leastBlocks = 32
 
-/**
- * Whether a new run should stream these sources. A run with a budget of tokens may need only part of a dataset, so it
- * streams all that would take a while to tokenize.
- */
-export function suitsStreaming({ data, stop }: RunConfig, sources: readonly FoundSource[]): boolean {
-  const [{ files }] = sources
-  if (sources.length > 1 || files.ids !== undefined) return true
-  // The members of an archive and the sheets of a workbook cannot be opened by their paths.
-  if (
-    files.train.some(({ changed, fetch, sheet }) => (changed ?? fetch) === undefined || sheet !== undefined)
-  )
-    return false
-  return (
-    data.tokens !== undefined ||
-    isTooLarge(files.train) ||
-    (stop.tokens !== undefined && isLarge(files.train))
-  )
+/** Whether a dataset cannot be read as a whole, or is asked not to be. */
+export const mustStream = ({ data }: RunConfig, [{ files }, ...others]: readonly FoundSource[]): boolean =>
+  others.length > 0 || files.ids !== undefined || data.tokens !== undefined || isTooLarge(files.train)
+
+/** A run with a budget of tokens may need only part of a text, so it streams all that would take a while to tokenize. */
+export const suitsStreaming = ({ stop }: RunConfig, [{ files }]: readonly FoundSource[]): boolean =>
+  stop.tokens !== undefined && isLarge(files.train)
+
+/** What a survey has found, until the size of the rows is known and blocks can be read. */
+export interface Surveyed {
+  readonly fileList: Uint8Array
+  readonly places: readonly string[]
+  readonly heldOut: TokenArray
+  /** The estimated number of training tokens in all files. */
+  readonly tokens: number
 }
 
-/** Spares a dataset of conversations the survey. A file that cannot be read is reported later. */
-async function beginsWithConversation(
-  { train, heldOut, documents }: CorpusSource,
-  { column = usualColumn, template }: RunConfig['data'],
-): Promise<boolean> {
-  try {
-    for await (const { isMarked = false } of documents(heldOut.at(0) ?? train[0], { column, template }))
-      return isMarked
-  } catch (error) {
-    if (!(error instanceof UserError)) throw error
-  }
-  return false
-}
-
-/** @returns null if the dataset consists of conversations, which are not streamed @throws UserError */
-export async function newStream(
+/** @returns null for conversations that need not be streamed @throws UserError */
+export async function surveyedDataset(
   run: RunConfig,
   sources: readonly FoundSource[],
   tokenizer: Tokenizer,
   listener: CorpusListener,
 ) {
-  const { data, model, seed, stop } = run
+  const { data, seed, stop } = run
   if (sources.length > maxSources || sources.some(({ weight }) => weight === 0))
     throw new UserError(
       'config',
       `a mixture can have at most ${maxSources} sources, each with a weight above 0`,
       'leave some out, or combine them in a folder',
     )
-  if (sources.length === 1 && (await beginsWithConversation(sources[0].files, data))) return null
   const options = { ...data, seed, tokenizer }
+  let isApart = false as boolean
   const survey = await surveyDataset(sources, options).catch((error) => {
-    if (error instanceof HasConversations && sources.length === 1) return null
-    throw error
+    if (!(error instanceof HasConversations) || sources.length > 1) throw error
+    isApart = true
+    return mustStream(run, sources) ? surveyDataset(sources, { ...options, isApart }) : null
   })
   if (survey === null) return null
-  const { list, heldOut, example, shares, found } = survey
+  const { list, heldOut, sample, shares, found } = survey
   const tokens = sum(shares.map((source) => source.tokens))
-  const context = predictionsOf(model)
-  const rows = Math.ceil(Math.min(usualBlockTokens, tokens / data.shards / leastBlocks) / context)
-  const stream = { heldOut: nameOfTokens([heldOut]), blockTokens: context * Math.max(2, rows), tokens }
   const isCapped = data.tokens === undefined && stop.epochs === 'auto' && tokens > usualTokens
   if (isCapped)
     listener.warn(
@@ -92,9 +75,10 @@ export async function newStream(
     )
   const length = data.tokens ?? (isCapped ? usualTokens : tokens)
   const split = {
-    train: { path: '', begin: 0, length, isWide: needsWide(tokenizer.vocabulary) },
+    train: { path: '', begin: 0, length, isWide: hasWideTokens(heldOut) },
     heldOut,
     vocabulary: tokenizer.vocabulary,
+    ...(isApart && { masksPrompts: true }),
   }
   const fileList = fileListBytes(list)
   const { revision } = sources[0].files
@@ -102,26 +86,37 @@ export async function newStream(
     ...dataManifest(split, tokenizer, contentName(fileList)),
     ...(sources.length === 1 && revision !== null && { revision }),
     rules: readerStamp,
-    stream,
   }
   const [train, validation, leftOut] = [
     sources.flatMap(({ files }) => files.train),
     sources.flatMap(({ files }) => files.heldOut),
     sources.flatMap(({ files }) => files.leftOut),
   ]
-  const facts = { source: data.corpus, found, bytes: sum(train.map(({ bytes }) => bytes)), example }
+  const facts = { source: data.corpus, found, bytes: sum(train.map(({ bytes }) => bytes)), sample }
   listener.found?.({
     ...summarizePart(facts, tokenizer, split, { train, heldOut: validation, leftOut }),
     sources: shares,
   })
   const places = sources.map(({ corpus }) => corpus)
-  const setup = { data, fileList, places, blockTokens: stream.blockTokens }
-  const threads = new ReaderThreads(setup, (message) => listener.warn(message))
-  return streamedDataset(
-    new DatasetStream(threads, manifest, fileList),
-    manifest,
-    heldOut,
-    tokenizer,
-    data.corpus,
+  const surveyed: Surveyed = { fileList, places, heldOut, tokens }
+  return { tokens: split, tokenizer, manifest, source: data.corpus, sample, surveyed }
+}
+
+/** Opens the stream of a dataset that has been surveyed. @param known its manifest, with the size of its rows */
+export function newStream(
+  { data, model }: RunConfig,
+  { fileList, places, heldOut, tokens }: Surveyed,
+  known: DataManifest,
+  listener: CorpusListener,
+) {
+  const { packing, trainTokens } = known
+  const context = packing?.context ?? predictionsOf(model)
+  const inRow = packing === undefined ? context : trainTokens / packing.rows
+  const rows = Math.ceil(Math.min(usualBlockTokens, tokens / data.shards / leastBlocks) / inRow)
+  const stream = { heldOut: nameOfTokens([heldOut]), blockTokens: context * Math.max(2, rows), tokens }
+  const manifest = { ...known, stream }
+  const threads = new ReaderThreads({ data, fileList, places, format: formatOf(manifest) }, (message) =>
+    listener.warn(message),
   )
+  return { manifest, stream: new DatasetStream(threads, manifest, fileList) }
 }

@@ -10,15 +10,15 @@ import { passageReader } from '../../../data/stream/passages.js'
 import { type Section, sectionsByShard } from '../../../data/stream/sections.js'
 import { ShardReader } from '../../../data/stream/shard-reader.js'
 import { hubFiles, localFiles } from '../../../data/stream/source-files.js'
-import { needsWide } from '../../../data/tokenizer.js'
 import type { DataConfig } from '../../../protocol/swarmfile/data-schema.js'
+import type { BlockFormat } from '../../../protocol/wire/block.js'
 
 export interface ReaderSetup {
   readonly data: DataConfig
   readonly fileList: Uint8Array
   /** The path of each source on this machine. It is not needed for those on the hub. */
   readonly places: readonly string[]
-  readonly blockTokens: number
+  readonly format: BlockFormat
 }
 
 /** `waiting` says why the hub cannot be read, and is null once it can. A warning is given once for each topic. */
@@ -28,7 +28,7 @@ export type ReaderNotice =
 
 const tell = (notice: ReaderNotice): void => parentPort?.postMessage({ notice } satisfies Report)
 
-async function openReader({ data, fileList, places, blockTokens }: ReaderSetup): Promise<ShardReader> {
+async function openReader({ data, fileList, places, format }: ReaderSetup): Promise<ShardReader> {
   const list = parseFileList(fileList)
   const tokenizer = await openRunTokenizer(data)
   const reading = { column: data.column ?? usualColumn, template: data.template }
@@ -41,7 +41,14 @@ async function openReader({ data, fileList, places, blockTokens }: ReaderSetup):
     return {
       share: source.share,
       sections: sectionsByShard(source, list),
-      passagesOf: passageReader({ tokenizer, reading, documents, ids: source.ids, open }),
+      passagesOf: passageReader({
+        tokenizer,
+        reading,
+        documents,
+        ids: source.ids,
+        isApart: format.packing !== undefined,
+        open,
+      }),
       onDamage: ({ file }: Section, { message, remedy }: UserError) =>
         tell({
           topic: `${i} ${file.path}`,
@@ -49,7 +56,7 @@ async function openReader({ data, fileList, places, blockTokens }: ReaderSetup):
         }),
     }
   })
-  return new ShardReader(sources, blockTokens, needsWide(tokenizer.vocabulary))
+  return new ShardReader(sources, format)
 }
 
 serve(parentPort, openReader(workerData))

@@ -111,7 +111,7 @@ export class ApartWork {
     const origin =
       from && (await wholeOf((await rounds.startFrom(requireTheta(from.base, theta), from.without)).position))
     let position = origin ?? (await this.#currentPosition())
-    await ensureShard(round.shard)
+    await ensureShard?.(round.shard)
     await rounds.waitForTrainer()
     if (mix !== null && !attempt.aborted)
       position = await this.#copies.mixed(position, mix, (model) =>

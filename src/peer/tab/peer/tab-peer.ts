@@ -66,7 +66,10 @@ export class TabPeer {
     tokenizer: Tokenizer | null,
   ) {
     this.#peer = this.#made()
-    text.stream?.feed.useFor(setup.inner.batch * figures.model.predictions, originsOf(found.genesis))
+    text.stream?.feed.useFor(
+      setup.inner.batch * (text.tokens.packing?.context ?? figures.model.predictions),
+      originsOf(found.genesis),
+    )
     if (text.stream !== undefined) text.stream.blocks.replicas = () => this.#replicas()
     this.model = new LatestModel(
       found,

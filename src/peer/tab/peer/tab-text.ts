@@ -46,7 +46,6 @@ export function initialBytes(genesis: Genesis, isShared: boolean): number {
     : each * all
 }
 
-/** @throws Error if the text is only available by shards, and the page cannot use them */
 export async function textFor(source: Source, isShared: boolean): Promise<TabText> {
   const { genesis } = source
   if (genesis.data.stream !== undefined) return streamedText(source, genesis.data.stream.blockTokens)
@@ -56,10 +55,6 @@ export async function textFor(source: Source, isShared: boolean): Promise<TabTex
     if (genesis.data.packing !== undefined) await text.ensureShard(0, [])
     return text
   }
-  if (genesis.data.byShards !== undefined)
-    throw new Error(
-      'The dataset of this run is too large for a page loaded over http: ask for a link that begins with https (--link-at).',
-    )
   return { tokens: await wholeText(source), ensureShard: async () => {} }
 }
 
@@ -67,11 +62,11 @@ export async function textFor(source: Source, isShared: boolean): Promise<TabTex
 const keptBlocks = 32
 
 function streamedText({ mesh, genesis }: Source, blockTokens: number): TabText {
-  const { trainTokens: length, vocabulary } = genesis.data
+  const { trainTokens: length, vocabulary, packing } = genesis.data
   const { isWide } = lengthsOf(genesis)
   const blocks = new MemberBlocks(
     mesh,
-    { blockTokens, isWide },
+    { blockTokens, isWide, packing },
     (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
   )
   const feed = new TokenFeed({
@@ -84,6 +79,7 @@ function streamedText({ mesh, genesis }: Source, blockTokens: number): TabText {
     train: { path: '', begin: 0, length, isWide },
     heldOut: tokensFrom(isWide, []),
     vocabulary,
+    packing,
     stream: feed,
   }
   return { tokens, ensureShard: async () => {}, stream: { feed, blocks } }
@@ -105,7 +101,7 @@ async function wholeText({ mesh, member, genesis }: Source): Promise<TokenSplit>
 }
 
 function textByShards({ mesh, member, genesis }: Source): TabText {
-  const { trainTokens, vocabulary, content, byShards, packing } = genesis.data
+  const { trainTokens, vocabulary, content, packing } = genesis.data
   const { shards } = genesis.run.data
   const { isWide, each, all } = lengthsOf(genesis)
   const train = allocateTokens(isWide, trainTokens)
@@ -113,12 +109,6 @@ function textByShards({ mesh, member, genesis }: Source): TabText {
     const { start, length } = shardAt(trainTokens, shard, shards)
     const [from, to] = [start * each, (start + length) * each]
     const donors = replicas.length > 0 ? replicas : [member]
-    if (byShards !== undefined) {
-      // There is no hash to check a shard against, so replicas are trusted.
-      const bytes = await mesh.fetch({ kind: 'shard', shard }, donors, null, { atMost: to - from })
-      train.set(tokensIn(isWide, bytes.slice().buffer), start)
-      return
-    }
     // The last conversation that begins in a shard ends in the next one.
     const beyond = packing === undefined ? 0 : (packing.context + longestPiece) * each
     const only = { from, to: Math.min(trainTokens * each, to + beyond) }
