@@ -109,13 +109,18 @@ describe('A finished fine-tune', function () {
     for (const folder of ['run', 'friend']) assert.deepEqual(genesisIn(join(folder, 'stages', '1')), first)
     await finish(place.start('report', join('run', 'stages', '1'), 'run'))
 
-    // This stage is only stopped, so the next one has to be asked for.
+    // This stage is only stopped, so the next one has to be asked for, and goes on from its state.
     appendFileSync(at('chats.jsonl'), chats('Swan'))
-    const again = ['up', '--resume', '--out', 'run', '--set', 'run.stop.versions=1']
+    const stopped = Math.max(
+      ...readdirSync(at('run', 'checkpoints')).map((name) => Number(/^version-(\d+)/.exec(name)?.[1] ?? 0)),
+    )
+    const again = ['up', '--resume', '--out', 'run', '--set', `run.stop.versions=${stopped + 2}`]
     assert.match((await place.run(...again)).stderr, /--new-data/)
     const third = place.start(...again, '--new-data')
     await finish(third)
     const { stdout: summary } = await third.ended
+    assert.match(summary, new RegExp(`version ${stopped + 2} of ${stopped + 2}`))
+    assert.doesNotMatch(summary, /version 1 of/)
     assert.match(summary, /never trained on +15 of the 180 conversations/)
     assert.doesNotMatch(summary, /an earlier stage trained on/)
     await finish(place.start(...again))

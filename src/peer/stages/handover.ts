@@ -115,9 +115,10 @@ async function nextStage(
   const was = runFigures({ ...previous, run }, await emptyDataset(run, previous.data))
   const is = runFigures({ ...changed, run: withData(folder, changed) }, dataset)
   const tokens = stop.tokens && Math.round(stop.tokens + steps * (is.tokensPerStep - was.tokensPerStep))
-  const blockTokens = dataset.stream?.feed.blockTokens
+  const { stream, packing } = changed.data
+  const blockRows = stream && stream.blockTokens / (packing?.context ?? is.model.predictions)
   return {
-    ledger: onOtherTokens(ledger, is.shardSizes, blockTokens && blockTokens / is.tokensPerStep),
+    ledger: onOtherTokens(ledger, is.shardSizes, blockRows && blockRows / changed.run.inner.batch),
     genesis: begun(
       { epochsFrom: steps - epochsAfter(steps, was.epochPlan!) * is.epochPlan!.steps },
       { ...stop, ...(tokens && { tokens }) },

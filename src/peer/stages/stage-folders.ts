@@ -198,7 +198,7 @@ async function moveNextIn(folder: string): Promise<void> {
   const [genesis, next] = [await loadGenesis(own.genesis), await loadGenesis(gathered.genesis)]
   if (genesis === null || next?.handover === undefined) return
   const archived = runPaths(stageFolder(folder, stageOf(genesis)))
-  if (!existsSync(archived.genesis)) {
+  if (compareStages(genesis, next) < 0 && !existsSync(archived.genesis)) {
     const { version } = next.handover
     await markFinished(own.checkpoints, version)
     // A member may have trained on without the founder.
@@ -218,8 +218,8 @@ async function moveNextIn(folder: string): Promise<void> {
   const ofPeers = namesIn(join(gathered.root, 'peers')).flatMap((name) =>
     stateOf(peerPaths(gathered.root, name)),
   )
-  const files = [...ofPeers, gathered.fileList, gathered.validationSet, gathered.genesis]
-  move(within(gathered.root, files), gathered.root, folder)
+  move(within(gathered.root, [...ofPeers, gathered.fileList, gathered.validationSet]), gathered.root, folder)
+  await saveGenesis(own.genesis, next)
   rmSync(gathered.root, { recursive: true, force: true })
 }
 

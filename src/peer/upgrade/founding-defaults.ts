@@ -9,9 +9,13 @@ import { runPaths } from '../store/run-paths.js'
 /** Assignments for the keys that the document leaves to their defaults. There are none if the folder has no run. */
 export function foundingDefaults(folder: string, { value }: SwarmDocument): readonly string[] {
   const { run } = storedGenesis(runPaths(folder).genesis) ?? {}
-  const { recipe, compression, apart } = group(value.run)
+  const { recipe, compression, apart, data } = group(value.run)
   if (run === undefined) return []
-  if (run.recipe === undefined) return recipe === undefined ? [assignment('run.recipe', 'off')] : []
+  if (run.recipe === undefined && recipe !== undefined) return []
+  if (run.recipe === undefined) {
+    const shards = group(data).shards === undefined ? [assignment('run.data.shards', run.data.shards)] : []
+    return [assignment('run.recipe', 'off'), ...shards]
+  }
   const { codec } = run.compression
   return [
     ...(group(compression).codec === undefined && codec === 'fp32'

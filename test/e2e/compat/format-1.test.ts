@@ -7,7 +7,8 @@ import { fileURLToPath } from 'node:url'
 import { packageRoot } from '../../../src/base/node/package-root.js'
 import { sha256 } from '../../../src/base/node/sha256.js'
 import { loadTrainedModel } from '../../../src/peer/checkpoints/trained-model.js'
-import { parseGenesis, runIdOf } from '../../../src/protocol/swarmfile/genesis.js'
+import { parseStoredGenesis } from '../../../src/peer/upgrade/stored-genesis.js'
+import { originOf } from '../../../src/protocol/swarmfile/genesis.js'
 import { readTicket } from '../../../src/protocol/wire/ticket.js'
 import { Nest } from '../../peer/peers.js'
 
@@ -31,7 +32,7 @@ describe('Data stored in format 1', () => {
   it('has the same run ids, whatever keys the configuration has gained since', () => {
     const found = readdirSync(join(samples, 'genesis')).map((name) => [
       name.replace('.json', ''),
-      runIdOf(parseGenesis(read('genesis', name)), sha256),
+      originOf(parseStoredGenesis(read('genesis', name)), sha256),
     ])
     assert.deepEqual(Object.fromEntries(found), ids)
   })
@@ -53,7 +54,7 @@ describe('Data stored in format 1', () => {
     before(() => nest.open())
     after(() => nest.close())
 
-    it('continues from its last version, bit for bit', async () => {
+    it('goes on from its last state as a next stage, since its text is divided differently today', async () => {
       const folder = nest.folder('stopped')
       cpSync(join(samples, 'stopped'), folder, { recursive: true })
       const corpus = await nest.write('text.txt', 'one goose follows another. '.repeat(1_000))
@@ -66,7 +67,8 @@ describe('Data stored in format 1', () => {
         stopAfter: stopped.version + 2,
       })
       assert.equal((await anser.ended).kind, 'finished')
-      assert.equal(anser.of('run-started')[0].run, stopped.run)
+      const { continues } = parseStoredGenesis(readFileSync(join(folder, 'genesis.json'), 'utf8'))
+      assert.deepEqual([continues?.origin, anser.of('run-started')[0].stage], [stopped.run, 2])
       const held = anser.of('digest').find(({ version }) => version === stopped.version)
       assert.equal(held?.stateDigest, stopped.digest)
       assert.equal(anser.of('run-finished')[0].versions, stopped.version + 2)

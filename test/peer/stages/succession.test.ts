@@ -8,7 +8,7 @@ import { Membership } from '../../../src/peer/join/membership.js'
 import { asNextStage } from '../../../src/peer/stages/succession.js'
 import { type Genesis, genesisText, runIdOf } from '../../../src/protocol/swarmfile/genesis.js'
 import { certify } from '../../../src/protocol/wire/certificates.js'
-import { alone, genesisOf } from './members.js'
+import { alone, genesisOf } from '../join/members.js'
 
 const nobody = () => ({ leader: null, leaderAddresses: [] })
 const newKey = async () => keyPairOfIdentity(await generateIdentity())
