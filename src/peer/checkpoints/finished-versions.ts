@@ -1,5 +1,5 @@
-// Marks the checkpoints with which a run had finished before it was extended, so that they are never pruned. The mark is
-// an empty file beside the checkpoint, such as `version-000024.finished`.
+// Marks the checkpoints with which a run had finished before it was extended, or a stage ended, so that they are never
+// pruned. The mark is an empty file beside the checkpoint, such as `version-000024.finished`.
 import { writeFileAtomically } from '../store/atomic.js'
 import { listVersions, namesIn } from '../store/versioned-files.js'
 import { markedBest } from './best-checkpoint.js'
