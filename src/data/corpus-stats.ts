@@ -21,7 +21,7 @@ export interface ReadAs {
   readonly form: string
   /** The column or field with the text, for tables and records. */
   readonly column?: string
-  /** The file's encoding, if it is not UTF-8. */
+  /** The file's encoding, for formats that are text. */
   readonly encoding?: string
 }
 

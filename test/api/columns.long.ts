@@ -42,7 +42,7 @@ const withRun = (data: object, use: (joined: () => Promise<string>, genesis: str
       peers: [{ name: 'anser', cluster: 'home' }],
     } as const
     try {
-      assert.equal(await start({ swarm, name: 'anser', ...english }), 'CSV by `text, category`')
+      assert.equal(await start({ swarm, name: 'anser', ...english }), 'CSV by `text, category` in UTF-8')
       const joined = () => start({ ticket, name: 'branta', corpus: join(folder, 'b.csv'), ...german })
       await use(joined, await readFile(join(folder, 'anser', 'genesis.json'), 'utf8'))
     } finally {
@@ -54,7 +54,7 @@ describe('The columns of a peer', () => {
   it('are its own in a federated run', () =>
     withRun({ at: 'home' }, async (joined, genesis) => {
       assert.doesNotMatch(genesis, /category/)
-      assert.equal(await joined(), 'CSV by `Frage, Antwort`')
+      assert.equal(await joined(), 'CSV by `Frage, Antwort` in UTF-8')
     }))
 
   it("are the founder's in any other run", () =>

@@ -30,7 +30,10 @@ describe('skein data', () => {
       const { stdout } = await answer(['data', folder])
       const [, options] = /to learn the answers: .* up .* (--prompt-column .*)\n$/.exec(stdout)!
       const named = await answer(['data', folder, ...options.split(' ')])
-      assert.match(named.stdout, /^read +CSV by `text, category`\n.*learned +the answers.*left out +nothing/s)
+      assert.match(
+        named.stdout,
+        /^read +CSV by `text, category` in UTF-8\n.*learned +the answers.*left out +nothing/s,
+      )
     }))
 
   it('lists files that are held out because of their names', () =>

@@ -1,41 +1,17 @@
 // Decodes text files as editors on any system write them.
+import { isUtf8 } from 'node:buffer'
 import { TextDecoder } from 'node:util'
 
-/** The fewest bytes in which zeros can tell UTF-16 from a binary file. */
-const minUtf16Bytes = 8
-
-/** The encoding given by a byte order mark, or UTF-16 if every other byte is a zero, as in Latin text. */
-export function byteOrderMarkOf(bytes: Uint8Array): {
-  readonly encoding: string | null
-  readonly length: number
-} {
-  const [a, b, c] = bytes
-  if (a === 0xef && b === 0xbb && c === 0xbf) return { encoding: 'utf-8', length: 3 }
-  if (a === 0xff && b === 0xfe) return { encoding: 'utf-16le', length: 2 }
-  if (a === 0xfe && b === 0xff) return { encoding: 'utf-16be', length: 2 }
-  const some = bytes.subarray(0, 1_000)
-  if (some.length < minUtf16Bytes) return { encoding: null, length: 0 }
-  const zeros = [0, 0]
-  some.forEach((byte, i) => {
-    if (byte === 0) zeros[i % 2] += 1
-  })
-  const [even, odd] = zeros.map((count) => count / (some.length / 2))
-  if (odd > 0.6 && even < 0.05) return { encoding: 'utf-16le', length: 0 }
-  if (even > 0.6 && odd < 0.05) return { encoding: 'utf-16be', length: 0 }
-  return { encoding: null, length: 0 }
+/** The encoding that a byte order mark names; null if there is none. */
+export function markedEncoding([a, b, c]: Uint8Array): 'UTF-8' | 'UTF-16LE' | 'UTF-16BE' | null {
+  if (a === 0xef && b === 0xbb && c === 0xbf) return 'UTF-8'
+  if (a === 0xff && b === 0xfe) return 'UTF-16LE'
+  return a === 0xfe && b === 0xff ? 'UTF-16BE' : null
 }
 
 /** The text of a small file, such as one that people edit. */
-export function decodeText(bytes: Uint8Array): string {
-  const { encoding, length } = byteOrderMarkOf(bytes)
-  const text = bytes.subarray(length)
-  if (encoding !== null) return decodeWith(encoding, text)
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(text)
-  } catch {
-    return decodeWith('windows-1252', text)
-  }
-}
+export const decodeText = (bytes: Uint8Array): string =>
+  decodeWith(markedEncoding(bytes) ?? (isUtf8(bytes) ? 'UTF-8' : 'windows-1252'), bytes)
 
 /** Decodes as a stream: in a single call Node treats Windows-1252 as Latin-1, without quotes or the euro. */
 export function decodeWith(encoding: string, bytes: Uint8Array): string {

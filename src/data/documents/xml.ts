@@ -1,7 +1,7 @@
 // Walks through the XML files in an archive without building a tree.
 import { posix } from 'node:path'
 import { Parser } from 'htmlparser2'
-import { byteOrderMarkOf, decodeWith } from '../../base/node/text-encoding.js'
+import { decodeWith, markedEncoding } from '../../base/node/text-encoding.js'
 import type { Archive } from './archive.js'
 import { maxDepth, tooDeep } from './unreadable.js'
 
@@ -48,7 +48,7 @@ export async function walk(archive: Archive, part: string, visit: Visitor): Prom
     { xmlMode: true },
   )
   const bytes = await archive.read(part)
-  parser.write(decodeWith(byteOrderMarkOf(bytes).encoding ?? 'utf-8', bytes))
+  parser.write(decodeWith(markedEncoding(bytes) ?? 'utf-8', bytes))
   if (open.length > 0) throw new Error(`${part} is cut off`)
 }
 

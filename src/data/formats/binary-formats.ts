@@ -1,6 +1,6 @@
 // Recognises files that are not text by their first bytes, and says how to get text out of them.
 
-import { byteOrderMarkOf } from '../../base/node/text-encoding.js'
+import { markedEncoding } from '../../base/node/text-encoding.js'
 
 export interface Refusal {
   /** What it is, for example "a PDF". */
@@ -69,7 +69,7 @@ export function refusalOf(head: Uint8Array): Refusal | null {
 function isBinary(head: Uint8Array): boolean {
   const some = head.subarray(0, 8_000)
   const odd = some.reduce((count, byte) => count + Number(byte < 0x09 || (byte > 0x0d && byte < 0x1b)), 0)
-  return some.includes(0) && odd > 1 && 50 * odd > some.length && byteOrderMarkOf(head).encoding === null
+  return some.includes(0) && odd > 1 && 50 * odd > some.length && markedEncoding(head) === null
 }
 
 /** What a binary file is called if its format is not known. */

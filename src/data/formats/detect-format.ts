@@ -1,7 +1,7 @@
 // Detects the format of a file by its first bytes, and by its name if they are ambiguous.
 
 import { TextDecoder } from 'node:util'
-import { byteOrderMarkOf } from '../../base/node/text-encoding.js'
+import { markedEncoding } from '../../base/node/text-encoding.js'
 import { dataError } from '../data-error.js'
 import type { DataFile, FileFormat } from '../data-file.js'
 import { documentFormat, drawingOf } from '../documents/detect.js'
@@ -49,10 +49,9 @@ export async function detectFormat(
     (known.documents && documentFormat(name, raw)) ||
     (known.drawings && drawingOf(name, raw)) ||
     refusalOf(head)
-  // Small ids look like text in UTF-16.
   const isRaw =
     other === null
-      ? head.includes(0) && byteOrderMarkOf(head).length === 0
+      ? head.includes(0) && markedEncoding(head) === null
       : 'what' in other && other.what === unknownBinary
   if (known.ids && isTokenFileName(file.name) && isRaw) return { kind: 'ids' }
   if (other !== null) return other
@@ -66,11 +65,8 @@ async function unpackedHead(file: DataFile): Promise<Uint8Array> {
   return new Uint8Array(0)
 }
 
-function textOf(head: Uint8Array): string {
-  const { encoding, length } = byteOrderMarkOf(head)
-  // The characters that matter here are the same in all other encodings.
-  return new TextDecoder(encoding ?? 'utf-8').decode(head.subarray(length))
-}
+/** The characters that matter here are the same in all encodings without a mark. */
+const textOf = (head: Uint8Array): string => new TextDecoder(markedEncoding(head) ?? 'UTF-8').decode(head)
 
 async function formOfText(path: string, text: string, column: string): Promise<FileFormat> {
   const name = decompressedName(path)

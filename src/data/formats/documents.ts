@@ -108,12 +108,12 @@ async function* readFrom(file: DataFile, given: Reading): DocumentStream {
   }
 }
 
-const bytesOf = (file: DataFile, found: CorpusStats): ByteStream =>
-  utf8Of({
-    name: file.name,
-    bytes: openBytes(file),
-    onEncoding: (encoding) => found.readsAs(file.name, { encoding }),
-  })
+function bytesOf(file: DataFile, found: CorpusStats): ByteStream {
+  const onEncoding = (encoding: string) => found.readsAs(file.name, { encoding })
+  // Another section of the file may have shown its encoding already.
+  onEncoding(found.files.get(file.name)?.encoding ?? 'UTF-8')
+  return utf8Of({ name: file.name, bytes: openBytes(file), onEncoding })
+}
 
 /** The rows of a file before a template is applied, as `records` reads them. Plain text has none. @throws UserError */
 export async function* rowsIn(file: DataFile, reading: Reading, records: Records): Rows {

@@ -1,10 +1,8 @@
 // Converts text to UTF-8 with Unix line endings, whatever encoding and line endings it was saved with.
 import { isAscii, isUtf8 } from 'node:buffer'
-import { TextDecoder } from 'node:util'
-import { byteOrderMarkOf } from '../../base/node/text-encoding.js'
+import { markedEncoding } from '../../base/node/text-encoding.js'
 import { dataError, notTextError, zeroByteError } from '../data-error.js'
 import { type ByteStream, continued } from './bytes.js'
-import { codePageOf } from './code-page.js'
 
 export interface EncodedText {
   /** For error messages. */
@@ -15,120 +13,88 @@ export interface EncodedText {
 }
 
 const [lineFeed, carriageReturn] = [0x0a, 0x0d]
-/** The byte order marks of UTF-32. The first one begins like that of UTF-16. */
-const utf32 = [Buffer.of(0xff, 0xfe, 0, 0), Buffer.of(0, 0, 0xfe, 0xff)]
 /** Length of the longest UTF-8 character. */
 const maxCharacterBytes = 4
+/** What decides, from the first byte beyond ASCII on. It must not depend on the pieces in which a peer reads. */
+const sampleBytes = { ofUtf8: 2 ** 14, ofOthers: 2 ** 20 }
 
 /** @throws UserError if it is not text, or its encoding cannot be detected */
-export async function* utf8Of(text: EncodedText): ByteStream {
-  yield* withNewlines(decoded(text))
+export const utf8Of = (text: EncodedText): ByteStream => withNewlines(decoded(text))
+
+/** Passes on the ASCII at the start, which says nothing about the encoding. */
+async function* decoded(text: EncodedText): ByteStream {
+  let offset = 0
+  for await (const piece of text.bytes) {
+    const end = isAscii(piece) ? piece.length : piece.findIndex((byte) => byte >= 0x80)
+    refuseZeros(text.name, piece.subarray(0, end), offset)
+    if (end > 0) yield piece.subarray(0, end)
+    offset += end
+    if (end === piece.length) continue
+    const [sample, rest] = await splitAt(continued(piece.subarray(end), text.bytes), sampleBytes.ofUtf8)
+    const marked = offset === 0 ? markedEncoding(sample) : null
+    const bytes = continued(sample.subarray(marked === 'UTF-8' ? 3 : 0), rest)
+    if (marked === 'UTF-8') yield* strictUtf8(text.name, bytes, 3)
+    else if (marked === null && isMostlyUtf8(sample)) yield* strictUtf8(text.name, bytes, offset)
+    else yield* converted({ ...text, bytes }, marked)
+  }
 }
 
-async function* decoded({ name, bytes, onEncoding }: EncodedText): ByteStream {
-  const pieces = bytes[Symbol.asyncIterator]()
-  const first = await pieces.next()
-  if (first.done === true) return
-  if (utf32.some((mark) => mark.every((byte, i) => first.value[i] === byte)))
+async function* converted({ name, bytes, onEncoding }: EncodedText, marked: string | null): ByteStream {
+  const [{ detect }, { default: iconv }] = await Promise.all([import('jschardet'), import('iconv-lite')])
+  const [sample, rest] = await splitAt(bytes, sampleBytes.ofOthers)
+  // The library judges only the first 16 kB, so long runs of ASCII are shortened.
+  const telling = sample
+    .toString('latin1')
+    .replace(/([^\x80-\xff]{100})[^\x80-\xff]+([^\x80-\xff]{100})/g, '$1$2')
+  const guess = detect(telling, { excludeEncodings: ['utf-8'] }).encoding?.toLowerCase() ?? ''
+  // As browsers do, since the quotes of Windows may come only after the sample.
+  const encoding = marked ?? (guess === 'iso-8859-1' ? 'windows-1252' : guess)
+  if (!iconv.encodingExists(encoding))
     throw dataError(
-      `${name} is in UTF-32`,
-      'convert it to UTF-8, for example with `iconv -f UTF-32 -t UTF-8`',
+      `${name} is not UTF-8, and its encoding cannot be detected`,
+      'save it as UTF-8 with the program that made it, or convert it with iconv',
     )
-  const { encoding, length } = byteOrderMarkOf(first.value)
-  const rest = continued(first.value.subarray(length), pieces)
-  if (encoding === null) return yield* withoutMark({ name, bytes: rest, onEncoding })
-  if (encoding !== 'utf-8') onEncoding(encoding.toUpperCase())
-  yield* encoding === 'utf-8' ? strictUtf8(name, rest, length) : decodedAs(encoding, name, rest)
-}
-
-async function* decodedAs(encoding: string, name: string, bytes: ByteStream): ByteStream {
-  const decoder = new TextDecoder(encoding)
-  const encoder = new TextEncoder()
-  for await (const piece of bytes) {
-    const text = encoder.encode(decoder.decode(piece, { stream: true }))
-    if (text.includes(0)) throw nulCharacterError(name, encoding)
+  onEncoding(encoding)
+  const decoder = iconv.getDecoder(encoding)
+  for await (const piece of continued(sample, rest)) {
+    if (marked === null && piece.length >= sampleBytes.ofUtf8 && isMostlyUtf8(piece))
+      throw notTextError(name, 'it has bytes of another encoding before its first UTF-8 character')
+    const text = Buffer.from(decoder.write(piece))
+    if (text.includes(0))
+      throw dataError(
+        `${name} has a zero among its characters, which text never contains`,
+        `convert it to UTF-8 with \`iconv -f ${encoding} -t UTF-8\`, then remove the zeros with \`tr -d '\\000'\`; if the file is not text, leave it out`,
+      )
     yield text
   }
-  yield encoder.encode(decoder.decode())
+  yield Buffer.from(decoder.end() ?? '')
 }
 
-/** The error for a NUL character. UTF-16 is full of zero bytes, so it must be converted before they are removed. */
-function nulCharacterError(name: string, encoding: string): Error {
-  const first = encoding.startsWith('utf-16')
-    ? `convert it to UTF-8 with \`iconv -f ${encoding.toUpperCase()} -t UTF-8\`, then `
-    : ''
-  return dataError(
-    `${name} has a zero among its characters, which text never contains`,
-    `${first}remove the zeros, for example with \`tr -d '\\000'\`; if the file is not text, leave it out`,
-  )
-}
-
-/** Detects the encoding of a text without a byte order mark by its first characters beyond ASCII. */
-async function* withoutMark({ name, bytes, onEncoding }: EncodedText): ByteStream {
-  let offset = 0
-  let kept: Uint8Array = new Uint8Array(0)
-  const pieces = bytes[Symbol.asyncIterator]()
-  for (let next = await pieces.next(); next.done !== true; next = await pieces.next()) {
-    const piece = kept.length === 0 ? next.value : Buffer.concat([kept, next.value])
-    refuseZeros(name, piece, offset)
-    const end = completeEnd(piece)
-    kept = piece.subarray(end)
-    const whole = piece.subarray(0, end)
-    if (!isAscii(whole)) {
-      const rest = continued(piece, pieces)
-      if (isMostlyUtf8(whole)) return yield* strictUtf8(name, rest, offset)
-      return yield* decodedAs(await codePage(name, piece, offset, onEncoding), name, rest)
-    }
-    yield whole
-    offset += end
+/** The first bytes of a stream, and the rest of it. */
+async function splitAt(bytes: ByteStream, length: number): Promise<readonly [Buffer, ByteStream]> {
+  const pieces: Uint8Array[] = []
+  for (let held = 0; held < length; held += pieces.at(-1)!.length) {
+    const { done, value } = await bytes.next()
+    if (done) break
+    pieces.push(value)
   }
-  if (kept.length > 0)
-    yield* decodedAs(await codePage(name, kept, offset, onEncoding), name, continued(kept, pieces))
+  const all = Buffer.concat(pieces)
+  return [all.subarray(0, length), continued(all.subarray(length), bytes)]
 }
 
-async function codePage(
-  name: string,
-  bytes: Uint8Array,
-  offset: number,
-  onEncoding: EncodedText['onEncoding'],
-): Promise<string> {
-  const encoding = await codePageOf(bytes)
-  if (encoding === null) {
-    const place = offset + bytes.findIndex((byte) => byte >= 0x80)
-    throw dataError(
-      `${name} is text, but not UTF-8, and its encoding cannot be detected: see byte ${place}`,
-      'save it as UTF-8 with the program that made it; to convert text written under DOS, use `iconv -f CP850 -t UTF-8`',
-    )
-  }
-  onEncoding(encoding)
-  return encoding
-}
-
-/** Where a character begins that continues in the next piece; otherwise the end. */
-function completeEnd(bytes: Uint8Array): number {
-  for (let back = 1; back < maxCharacterBytes && back <= bytes.length; back++) {
-    const byte = bytes[bytes.length - back]
-    if ((byte & 0xc0) === 0x80) continue
-    const length = byte >= 0xf8 ? 1 : byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : byte >= 0xc0 ? 2 : 1
-    return length > back ? bytes.length - back : bytes.length
-  }
-  return bytes.length
-}
-
-/** Text in another encoding has almost no valid UTF-8 characters; damaged UTF-8 has many. */
+/** Tells damaged UTF-8, which is refused, from another encoding, in which few characters are valid UTF-8. */
 function isMostlyUtf8(bytes: Uint8Array): boolean {
-  if (isUtf8(bytes)) return true
-  const text = new TextDecoder('utf-8').decode(bytes)
+  const text = Buffer.from(bytes).toString()
   let [wrong, right] = [0, 0]
-  for (const character of text) {
-    if (character === '\ufffd') wrong += 1
-    else if (character > '\u007f') right += 1
+  for (let at = 0; at < text.length; at++) {
+    if (text.charCodeAt(at) === 0xfffd) wrong += 1
+    else if (text.charCodeAt(at) > 0x7f) right += 1
   }
   return right > 0 && right >= wrong
 }
 
 /** Passes UTF-8 through unchanged, and reports the position of an invalid byte. */
-export async function* strictUtf8(name: string, bytes: ByteStream, begin: number): ByteStream {
+async function* strictUtf8(name: string, bytes: ByteStream, begin: number): ByteStream {
   let offset = begin
   let kept: Uint8Array = new Uint8Array(0)
   for await (const next of bytes) {
@@ -144,16 +110,20 @@ export async function* strictUtf8(name: string, bytes: ByteStream, begin: number
   if (kept.length > 0) throw notTextError(name, 'its last character is incomplete')
 }
 
-/** The position of the first invalid character, which the decoder replaces with U+FFFD. */
-function firstWrong(bytes: Uint8Array): number {
-  const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
-  let at = 0
-  for (const character of text) {
-    if (character === '\ufffd' && bytes[at] !== 0xef) return at
-    at += Buffer.byteLength(character)
+/** Where a character begins that continues in the next piece; otherwise the end. */
+function completeEnd(bytes: Uint8Array): number {
+  for (let back = 1; back < maxCharacterBytes && back <= bytes.length; back++) {
+    const byte = bytes[bytes.length - back]
+    if ((byte & 0xc0) === 0x80) continue
+    const length = byte >= 0xf8 ? 1 : byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : byte >= 0xc0 ? 2 : 1
+    return length > back ? bytes.length - back : bytes.length
   }
-  return at
+  return bytes.length
 }
+
+/** The position of the first invalid byte, which decoding replaces. */
+const firstWrong = (bytes: Uint8Array): number =>
+  Buffer.from(Buffer.from(bytes).toString()).findIndex((byte, i) => byte !== bytes[i])
 
 function refuseZeros(name: string, bytes: Uint8Array, offset: number): void {
   const zero = bytes.indexOf(0)

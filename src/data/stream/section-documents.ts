@@ -1,6 +1,6 @@
 // Reads the documents of a section of a file, with as little of the rest as its format allows.
 
-import { byteOrderMarkOf } from '../../base/node/text-encoding.js'
+import { markedEncoding } from '../../base/node/text-encoding.js'
 import type { CorpusSource } from '../corpus-source.js'
 import type { DataFile, FileFormat } from '../data-file.js'
 import { type ByteStream, compressionOf, decompressed } from '../formats/bytes.js'
@@ -52,7 +52,7 @@ export async function examineFile(file: DataFile, column: string): Promise<Exami
   const isCompressed = compressionOf(head) !== null
   if (isLineBased(form))
     for await (const start of file.stream!())
-      return { form, isCompressed, hasLines: (byteOrderMarkOf(start).encoding ?? 'utf-8') === 'utf-8' }
+      return { form, isCompressed, hasLines: (markedEncoding(start) ?? 'UTF-8') === 'UTF-8' }
   return { form, isCompressed, hasLines: false }
 }
 

@@ -70,7 +70,6 @@ const saves: Readonly<Record<string, Save>> = {
   'by a classic Mac': (text) => Buffer.from(text.replaceAll('\n', '\r')),
   'as Windows-1252': (text) => Buffer.from(text.replaceAll('\n', '\r\n'), 'latin1'),
   'as UTF-16': (text) => utf16(`\ufeff${text.replaceAll('\n', '\r\n')}`),
-  'as UTF-16 without a mark': utf16,
   'as UTF-16 the other way round': (text) => utf16(`\ufeff${text}`).swap16(),
 }
 

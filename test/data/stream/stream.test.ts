@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import fc from 'fast-check'
 import { parquetWriteBuffer } from 'hyparquet-writer'
+import iconv from 'iconv-lite'
 import { sum } from '../../../src/base/statistics.js'
 import { isTooLarge } from '../../../src/data/corpus.js'
 import { sectionsOf } from '../../../src/data/stream/sections.js'
@@ -41,6 +42,13 @@ describe('A streamed dataset', () => {
       assert.ok(stream.sources[0].sections.every(({ length }) => length > 1))
       assert.deepEqual(namesIn(byteTokenizer.decode(await stream.allTokens())), names)
     })
+
+  it('finds an old encoding in each of its sections', async () => {
+    const text = texts.map((one) => `${one} Гуси летят на юг, а весной возвращаются домой.\n`).join('')
+    const stream = await openStream(write({ 'a.txt': iconv.encode(text, 'windows-1251') }), { shards: 1 })
+    assert.equal(byteTokenizer.decode(await stream.allTokens()), text)
+    assert.ok(stream.sources[0].sections[0].length > 10)
+  })
 
   it('divides a text without line breaks, but not within a character', async () => {
     const text = 'Gänse ziehen südwärts 🪿 '.repeat(12_000)

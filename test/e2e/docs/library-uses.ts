@@ -3,7 +3,8 @@ export const libraryUses = {
   'reads every format of documents and tables': [
     ...[
       '@uwdata/flechette',
-      'chardet',
+      'iconv-lite',
+      'jschardet',
       'commander',
       'fzstd',
       'htmlparser2',
