@@ -57,7 +57,7 @@ export async function corpusFiles(corpus: string, wanted: Wanted): Promise<Corpu
   throw notFileOrFolder(corpus)
 }
 
-export const notFileOrFolder = (corpus: string): Error =>
+const notFileOrFolder = (corpus: string): Error =>
   dataError(
     `${corpus} is neither a file nor a folder`,
     'give a text file, a folder or a pattern such as "texts/*.jsonl"',
@@ -87,11 +87,10 @@ function literalPartOf(pattern: string): string {
 }
 
 /** Whether the corpus is a glob pattern. An existing path never is, even if it looks like one. */
-export const isPattern = (corpus: string): boolean =>
-  !existsSync(corpus) && isDynamicPattern(patternOf(corpus))
+const isPattern = (corpus: string): boolean => !existsSync(corpus) && isDynamicPattern(patternOf(corpus))
 
 /** Backslashes separate folders on Windows; elsewhere they escape the next character. */
-export const patternOf = (corpus: string): string =>
+const patternOf = (corpus: string): string =>
   process.platform === 'win32' ? corpus.replaceAll('\\', '/') : corpus
 
 /** Files examined concurrently: enough to keep a disk busy. */
@@ -224,7 +223,7 @@ interface Walked {
  * Lists a folder's files recursively, without hidden ones. Names are sorted by code units, so that the order is the
  * same everywhere. Links are followed unless they form a cycle.
  */
-export async function filesBelow(folder: string, above: readonly string[] = []): Promise<Walked> {
+async function filesBelow(folder: string, above: readonly string[] = []): Promise<Walked> {
   const real = await realpath(folder)
   if (above.includes(real)) return { files: [], leftOut: [] }
   const files: string[] = []

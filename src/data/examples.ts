@@ -64,7 +64,7 @@ function passageEnd(text: Text, begin: number, passageBytes: number): number {
   return begin + (best.at >= 0 ? best.at + 1 : characterStart(bytes, passageBytes) || passageBytes)
 }
 
-export const rangeOf = ({ bounds }: Examples, index: number): Range => ({
+const rangeOf = ({ bounds }: Examples, index: number): Range => ({
   begin: bounds[index],
   end: bounds[index + 1],
 })

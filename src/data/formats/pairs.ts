@@ -40,16 +40,6 @@ export function namedPair({ column, promptColumn, answerColumn }: DataLayout): C
 export const listed = (names: readonly string[], wanted: string): readonly string[] =>
   columnIn(names, wanted) === undefined ? wanted.split(',') : [wanted]
 
-/** The first of the named columns that is not there. */
-export const missingOf = (names: readonly string[], { promptColumn, answerColumn }: ColumnPair) =>
-  [...listed(names, promptColumn), answerColumn].find((wanted) => columnIn(names, wanted) === undefined)
-
-export function pairIn(names: readonly string[], named: ColumnPair): Pair | null {
-  const prompts = listed(names, named.promptColumn).map((wanted) => spelled(names, wanted))
-  const answer = spelled(names, named.answerColumn)
-  return answer !== undefined && prompts.every((name) => name !== undefined) ? { prompts, answer } : null
-}
-
 const promptNames = /^(questions?|prompts?|instructions?|inputs?|query|queries|problem|user|human|q)$/i
 const answerNames =
   /^(answers?|responses?|completions?|outputs?|targets?|reply|replies|solution|assistant|bot|gpt|a)$/i

@@ -5,7 +5,7 @@ import type { Forecast } from '../experiments/forecast.js'
 
 const amount = z.number().nonnegative()
 
-export const planFiguresSchema = z.strictObject({
+const planFiguresSchema = z.strictObject({
   seconds: amount.describe('Time from the first assignment to the last version.'),
   bytesUp: amount.describe('Bytes sent by all peers except the leader.'),
   bytesDown: amount.describe('Bytes received by all peers except the leader.'),

@@ -6,7 +6,7 @@ import { arch, cpus, release, type as systemName, totalmem } from 'node:os'
 import * as z from 'zod'
 import { availableCores } from '../../base/node/cores.js'
 
-export const machineSchema = z.strictObject({
+const machineSchema = z.strictObject({
   cpu: z.string().describe('Model of the processor.'),
   cores: z.number().int().positive().describe('Cores that this process may use.'),
   memoryBytes: z.number().int().positive(),

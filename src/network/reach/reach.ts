@@ -21,7 +21,7 @@ import { RECORDS_MS } from './run-discovery.js'
 import { loadWebRtc, responderAt } from './webrtc.js'
 import { webSocketTransport } from './websocket.js'
 
-export const DHT_PROTOCOL = '/skein/kad/1'
+const DHT_PROTOCOL = '/skein/kad/1'
 
 export interface ReachOptions {
   /** Set to reach peers by their keys. */

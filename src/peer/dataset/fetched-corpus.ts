@@ -73,7 +73,7 @@ export async function corpusFileFromMembers(wanted: CorpusFetch): Promise<TokenS
         `This machine has no copy of the run's dataset: fetching its ${trainTokens + heldOutTokens} tokens from members. To use a local copy instead, pass its path with --corpus.`,
       )
       const name = { kind: 'corpus' } as const
-      await askMembers(wanted, name, undefined, (donors) =>
+      await askMembers(wanted, name, (donors) =>
         mesh.fetchFile(name, donors, hash(content), path, { atMost: bytes }),
       )
       reporter.report({ type: 'corpus', bytes })
@@ -89,8 +89,7 @@ export async function corpusFileFromMembers(wanted: CorpusFetch): Promise<TokenS
 }
 
 /** Whether each token takes up four bytes. */
-export const isWideIn = ({ tokenBytes }: Pick<DataManifest, 'tokenBytes'>): boolean =>
-  tokenBytes !== undefined
+const isWideIn = ({ tokenBytes }: Pick<DataManifest, 'tokenBytes'>): boolean => tokenBytes !== undefined
 
 /** Tokens with a known hash, from disk or from members. @throws UserError if no member provides them */
 async function storedOrFetched(wanted: CorpusFetch, content: string, tokens: number): Promise<Uint8Array> {
@@ -147,16 +146,14 @@ export function fetchFromMembers(
   what: BulkName,
   expected: Hash | null,
   options: FetchOptions,
-  donors?: () => readonly PeerId[],
 ): Promise<Uint8Array> {
-  return askMembers(wanted, what, donors, (some) => wanted.mesh.fetch(what, some, expected, options))
+  return askMembers(wanted, what, (some) => wanted.mesh.fetch(what, some, expected, options))
 }
 
 /** Retries, because this peer may meet other members, or one may finish reading what it was asked for. */
 export async function askMembers<T>(
   { mesh, stop, paths }: CorpusFetch,
   what: BulkName,
-  donors = (): readonly PeerId[] => mesh.peers(),
   fetch: (donors: readonly PeerId[]) => Promise<T>,
 ): Promise<T> {
   let failure = 'no member is connected'
@@ -166,7 +163,7 @@ export async function askMembers<T>(
   for (let tries = 0; tries < limit(); tries++) {
     stop.throwIfAborted()
     for (const peer of mesh.peers()) met.add(peer)
-    const some = donors()
+    const some = mesh.peers()
     try {
       if (some.length > 0) return await fetch(some)
     } catch (error) {

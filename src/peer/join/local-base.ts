@@ -63,7 +63,7 @@ async function fromModel(
 async function fromMembers(frozen: FrozenBase, wanted: BaseFetch): Promise<string> {
   const [name, path] = [{ kind: 'base' } as const, cachedBase(frozen)]
   wanted.enter()
-  await askMembers(wanted, name, undefined, (donors) =>
+  await askMembers(wanted, name, (donors) =>
     wanted.mesh.fetchFile(name, donors, hash(frozen.content), path, { atMost: frozen.bytes }),
   )
   return path

@@ -55,7 +55,7 @@ function typeOf(
 export const writeGguf = (path: string, content: GgufContent, precision: GgufPrecision): Promise<void> =>
   writeFileAtomically(path, encodeGguf(content, precision))
 
-export async function* encodeGguf(
+async function* encodeGguf(
   { known, tensors }: GgufContent,
   precision: GgufPrecision,
 ): AsyncGenerator<Uint8Array> {

@@ -49,7 +49,7 @@ export class HashingWriter {
 
 type Content = Uint8Array | BulkContent
 
-export const asContent = (content: Content): BulkContent =>
+const asContent = (content: Content): BulkContent =>
   content instanceof Uint8Array
     ? { bytes: content.length, read: (start, end) => content.subarray(start, end) }
     : content

@@ -8,7 +8,7 @@ export const MAX_END_TOKENS = 32
 
 const id = z.number().int().nonnegative()
 
-export const specialTokensSchema = z.strictObject({
+const specialTokensSchema = z.strictObject({
   bos: id
     .optional()
     .describe('Id of the BOS token. Documents start with it if the `tokenizer.json` adds it.'),

@@ -88,7 +88,7 @@ const checkpointSchema = z.strictObject({
   keep: count.default(3).describe('Number of most recent checkpoints to keep.'),
 })
 
-export const compressionSchema = z.strictObject({
+const compressionSchema = z.strictObject({
   codec: z
     .enum([...codecNames, 'auto'])
     .default('fp32')

@@ -43,7 +43,7 @@ export function schemaAt(path: Path): z.core.$ZodType | null {
 }
 
 /** The keys that are valid under a path; empty for plain values and lists. */
-export function keysAt(path: Path): readonly string[] {
+function keysAt(path: Path): readonly string[] {
   return keysOf(schemaAt(path))
 }
 

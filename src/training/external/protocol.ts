@@ -3,7 +3,7 @@ import * as z from 'zod'
 import { tensorsSchema } from '../model/external.js'
 
 /** Raised when a message changes, together with the one in python/skein/link.py. */
-export const TRAINER_PROTOCOL = 2
+const TRAINER_PROTOCOL = 2
 
 /** Tells a trainer where its peer listens: HOST:PORT:SECRET. */
 export const ADDRESS_VARIABLE = 'SKEIN_TRAINER'

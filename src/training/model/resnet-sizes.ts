@@ -20,7 +20,7 @@ export interface ResnetConfig {
 export const STAGES = 3
 
 /** Height and width of every filter. */
-export const FILTER = 3
+const FILTER = 3
 
 /** `micro` is the paper's network of 20 layers, 0.27M parameters; `mini` has 8 layers. */
 const presets: Readonly<Record<(typeof presetNames.resnet)[number], { width: number; blocks: number }>> = {

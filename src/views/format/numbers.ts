@@ -54,7 +54,7 @@ export const speed = (steps: number): string =>
 /** In nats per token. */
 export const loss = (nats: number): string => nats.toFixed(3)
 export const percent = (share: number): string => `${Math.round(share * 100)} %`
-export const perplexityOf = (nats: number): number => Math.exp(nats)
+const perplexityOf = (nats: number): number => Math.exp(nats)
 export const perplexity = (value: number): string =>
   value < 1000 ? value.toFixed(value < 100 ? 2 : 1) : value.toPrecision(3)
 

@@ -17,15 +17,10 @@ describe('A joiner whose only contact lacks the base', () => {
       return [other]
     }
     const wanted = { mesh: { peers: () => [...peers], askForPeers }, stop: new AbortController().signal }
-    const got = await askMembers(
-      wanted as unknown as CorpusFetch,
-      { kind: 'base' },
-      undefined,
-      async (donors) => {
-        if (!donors.includes(other)) throw new Error('it does not hold this content')
-        return donors
-      },
-    )
+    const got = await askMembers(wanted as unknown as CorpusFetch, { kind: 'base' }, async (donors) => {
+      if (!donors.includes(other)) throw new Error('it does not hold this content')
+      return donors
+    })
     assert.deepEqual(got, [founder, other])
   })
 })

@@ -7,7 +7,7 @@ import { type LineName, lineNames, MACHINES } from './names.js'
 
 const seconds = z.number().nonnegative().nullable()
 
-export const peersRowSchema = z.strictObject({
+const peersRowSchema = z.strictObject({
   contestant: z.string(),
   line: z.enum(lineNames),
   round: z.number().int().positive(),

@@ -19,7 +19,7 @@ import { pulse } from './pulse.js'
 import { recoverFromSnapshot, rememberAnnounced } from './replica.js'
 
 /** Digest of the state that this replica computed for a version; null if it has none on record. */
-export function ownStateDigest({ state }: StepContext, version: Version): Hash | null {
+function ownStateDigest({ state }: StepContext, version: Version): Hash | null {
   if (state.replica === null || state.replica.healing !== null) return null
   return state.replica.computedVersions.findLast((one) => one.version === version)?.stateDigest ?? null
 }

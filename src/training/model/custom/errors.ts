@@ -7,7 +7,7 @@ import { UserError } from '../../../base/user-error.js'
 import { asNamed } from './names.js'
 
 /** The remedy if nothing more specific is known. */
-export const EXPECTED_EXPORTS = `fix it there; ${shipped('peers/own-model.mjs')} is a working example`
+const EXPECTED_EXPORTS = `fix it there; ${shipped('peers/own-model.mjs')} is a working example`
 
 /** @param what says what is wrong; follows the name of the file */
 export function wrongFile(file: string, what: string, remedy = EXPECTED_EXPORTS, cause?: unknown): UserError {

@@ -78,7 +78,7 @@ const common = z.object({
  * Sequence length in training, unless `run.model.context` says otherwise. These models accept long texts,
  * and training on the longest possible ones would exceed the memory of most machines.
  */
-export const USUAL_CONTEXT = 512
+const USUAL_CONTEXT = 512
 
 /** @throws ZodError for a value that is not implemented */
 export function llamaSizes(variant: LlamaConfig['variant'], given: Json): PretrainedSizes {

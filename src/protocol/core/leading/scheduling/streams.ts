@@ -12,7 +12,7 @@ import { consumedSteps, type LedgerState, memberOf, presentMembers } from '../..
 import { speedOf } from './round-times.js'
 
 /** A worker reads ahead for this long, so that it can train on through an outage of the dataset's server. */
-export const readAheadMs = 10 * 60_000
+const readAheadMs = 10 * 60_000
 
 /**
  * Chooses among the shards that have been read the fewest times: the worker's own, or else one that the fewest others
