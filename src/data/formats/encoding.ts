@@ -16,7 +16,7 @@ const [lineFeed, carriageReturn] = [0x0a, 0x0d]
 /** Length of the longest UTF-8 character. */
 const maxCharacterBytes = 4
 /** What decides, from the first byte beyond ASCII on. It must not depend on the pieces in which a peer reads. */
-const sampleBytes = { ofUtf8: 2 ** 14, ofOthers: 2 ** 20 }
+const sampleBytes = 2 ** 14
 
 /** @throws UserError if it is not text, or its encoding cannot be detected */
 export const utf8Of = (text: EncodedText): ByteStream => withNewlines(decoded(text))
@@ -30,25 +30,19 @@ async function* decoded(text: EncodedText): ByteStream {
     if (end > 0) yield piece.subarray(0, end)
     offset += end
     if (end === piece.length) continue
-    const [sample, rest] = await splitAt(continued(piece.subarray(end), text.bytes), sampleBytes.ofUtf8)
-    const marked = offset === 0 ? markedEncoding(sample) : null
-    const bytes = continued(sample.subarray(marked === 'UTF-8' ? 3 : 0), rest)
-    if (marked === 'UTF-8') yield* strictUtf8(text.name, bytes, 3)
-    else if (marked === null && isMostlyUtf8(sample)) yield* strictUtf8(text.name, bytes, offset)
-    else yield* converted({ ...text, bytes }, marked)
+    const [sample, rest] = await splitAt(continued(piece.subarray(end), text.bytes), sampleBytes)
+    const mark = offset === 0 && markedEncoding(sample) === 'UTF-8' ? 3 : 0
+    yield* isMostlyUtf8(sample)
+      ? strictUtf8(text.name, continued(sample.subarray(mark), rest), offset + mark)
+      : converted({ ...text, bytes: continued(sample, rest) }, sample)
   }
 }
 
-async function* converted({ name, bytes, onEncoding }: EncodedText, marked: string | null): ByteStream {
+async function* converted({ name, bytes, onEncoding }: EncodedText, sample: Buffer): ByteStream {
   const [{ detect }, { default: iconv }] = await Promise.all([import('jschardet'), import('iconv-lite')])
-  const [sample, rest] = await splitAt(bytes, sampleBytes.ofOthers)
-  // The library judges only the first 16 kB, so long runs of ASCII are shortened.
-  const telling = sample
-    .toString('latin1')
-    .replace(/([^\x80-\xff]{100})[^\x80-\xff]+([^\x80-\xff]{100})/g, '$1$2')
-  const guess = detect(telling, { excludeEncodings: ['utf-8'] }).encoding?.toLowerCase() ?? ''
+  const guess = markedEncoding(sample) ?? detect(sample).encoding?.toLowerCase() ?? ''
   // As browsers do, since the quotes of Windows may come only after the sample.
-  const encoding = marked ?? (guess === 'iso-8859-1' ? 'windows-1252' : guess)
+  const encoding = guess === 'iso-8859-1' ? 'windows-1252' : guess
   if (!iconv.encodingExists(encoding))
     throw dataError(
       `${name} is not UTF-8, and its encoding cannot be detected`,
@@ -56,8 +50,8 @@ async function* converted({ name, bytes, onEncoding }: EncodedText, marked: stri
     )
   onEncoding(encoding)
   const decoder = iconv.getDecoder(encoding)
-  for await (const piece of continued(sample, rest)) {
-    if (marked === null && piece.length >= sampleBytes.ofUtf8 && isMostlyUtf8(piece))
+  for await (const piece of bytes) {
+    if (!encoding.startsWith('UTF') && piece.length >= sampleBytes && isMostlyUtf8(piece))
       throw notTextError(name, 'it has bytes of another encoding before its first UTF-8 character')
     const text = Buffer.from(decoder.write(piece))
     if (text.includes(0))
