@@ -5,11 +5,12 @@ import type { RunId } from '../../base/ids.js'
 import type { RunEnd } from '../../protocol/core/state.js'
 import type { PeerStatus } from '../../protocol/ports/status.js'
 import { peerStatusSchema } from '../../protocol/wire/status.js'
+import { withRunVersion } from '../upgrade/records.js'
 
 /** Reads a peer's status file; null if there is none, or if it is unreadable. Unknown fields are left out. */
 export function readStatus(path: string): PeerStatus | null {
   try {
-    return peerStatusSchema.strip().parse(JSON.parse(readFileSync(path, 'utf8')))
+    return peerStatusSchema.strip().parse(withRunVersion(JSON.parse(readFileSync(path, 'utf8'))))
   } catch {
     return null
   }
