@@ -5,6 +5,7 @@ import type { TrainedModel } from '../peer/checkpoints/trained-model.js'
 import { initialParameters } from '../peer/checkpoints/warm-start.js'
 import { loadGenesis } from '../peer/join/founding.js'
 import { type RunPaths, runPaths } from '../peer/store/run-paths.js'
+import { withClassNumbers } from '../peer/upgrade/class-numbers.js'
 import type { Genesis } from '../protocol/swarmfile/genesis.js'
 import { digestVector } from '../protocol/vectors/digest.js'
 import { architectureOf } from '../training/model/kinds.js'
@@ -19,7 +20,7 @@ export async function runOf(checkpoint: string, warn: (message: string) => void)
   const paths = runPaths(join(dirname(checkpoint), '..'))
   if (resolve(paths.checkpoints) !== resolve(dirname(checkpoint))) return null
   const genesis = await loadGenesis(paths.genesis).catch((error: Error) => warn(error.message))
-  return genesis ? { paths, genesis } : null
+  return genesis ? { paths, genesis: { ...genesis, run: withClassNumbers(genesis.run, genesis.data) } } : null
 }
 
 /**

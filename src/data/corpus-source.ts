@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import type { CorpusSummary, LeftOut } from '../protocol/ports/corpus-summary.js'
-import type { DataLayout } from '../protocol/swarmfile/data-layout.js'
+import type { LearnedLayout } from '../protocol/swarmfile/data-layout.js'
 import { isMixture } from '../protocol/swarmfile/mixture.js'
 import { chatmlFor } from './chat/chatml.js'
 import type { SplitRequest, Splits } from './choose-splits.js'
@@ -45,7 +45,7 @@ export interface CorpusListener extends HubListener {
 export const silentListener: CorpusListener = { warn: () => {}, fetching: () => {} }
 
 export interface NamedCorpus
-  extends DataLayout,
+  extends LearnedLayout,
     Pick<Reading, 'isForTokenizer'>,
     Pick<SplitRequest, 'isForEvaluation'> {
   readonly corpus: string
@@ -95,7 +95,7 @@ export function documentReader(
   layout: Omit<NamedCorpus, 'corpus'>,
   tokenizer?: Tokenizer,
 ): CorpusSource['documents'] {
-  const { speaker, noise, isForTokenizer, isForEvaluation } = layout
+  const { speaker, noise, classes, isForTokenizer, isForEvaluation } = layout
   const pair = namedPair(layout)
   const usual = tokenizer && chatmlFor(tokenizer)
   return (file, reading) =>
@@ -103,7 +103,7 @@ export function documentReader(
       ...reading,
       template: reading.template ?? usual,
       checksExport: reading.template !== undefined && reading.found !== undefined && !isForEvaluation,
-      ...{ tokenizer, pair, speaker, noise, isForTokenizer },
+      ...{ tokenizer, pair, speaker, noise, classes, isForTokenizer },
     })
 }
 

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { gunzipSync } from 'node:zlib'
 import { packageRoot } from '../base/node/package-root.js'
-import type { DataLayout } from '../protocol/swarmfile/data-layout.js'
+import type { LearnedLayout } from '../protocol/swarmfile/data-layout.js'
 import type { DataConfig } from '../protocol/swarmfile/data-schema.js'
 import {
   type CorpusListener,
@@ -93,7 +93,7 @@ export async function openTestText(
   asked: Named,
   listener: CorpusListener = silentListener,
   tokenizer?: Tokenizer,
-  trained: DataLayout = {},
+  trained: LearnedLayout = {},
 ): Promise<CollectedText & Pick<Corpus, 'source' | 'found'> & Pick<CorpusSource, 'leftOut'>> {
   const named = { ...trained, ...asked }
   if (named.corpus === builtinName) return { ...builtinCorpus(), leftOut: [] }

@@ -1,5 +1,5 @@
 // Reads a dataset as questions to put to a model, with their expected answers if it has any.
-import { type DataLayout, layoutOf } from '../protocol/swarmfile/data-layout.js'
+import { type LearnedLayout, layoutOf } from '../protocol/swarmfile/data-layout.js'
 import { learnedAnswers } from './chat/answers.js'
 import { type Conversation, type Message, UnusableConversation } from './chat/conversation.js'
 import { type CorpusListener, type CorpusSource, corpusSource } from './corpus-source.js'
@@ -11,7 +11,7 @@ import { rowsIn, templatesAmong } from './formats/documents.js'
 import { ANSWER_COLUMN, type Cells, QuestionRecords, UNANSWERED } from './formats/question-records.js'
 import { Records } from './formats/records.js'
 
-type NamedDataset = DataLayout & { readonly corpus: string }
+type NamedDataset = LearnedLayout & { readonly corpus: string }
 
 export interface Question extends Pick<Conversation, 'messages' | 'tools'> {
   /** The answer that follows `messages` in the dataset. */
@@ -43,17 +43,17 @@ export interface TestSet extends Pick<CorpusSource, 'leftOut'> {
  */
 export const openTestSet = (
   named: NamedDataset,
-  trained: DataLayout,
+  trained: LearnedLayout,
   listener: CorpusListener,
 ): Promise<TestSet> => openQuestions(named, trained, listener, true)
 
 /** Opens the split that a run trains on, including the examples that it holds out. @throws UserError */
 export const openTrainingSet = (named: NamedDataset, listener: CorpusListener): Promise<TestSet> =>
-  openQuestions({ corpus: named.corpus, ...layoutOf(named) }, {}, listener, false)
+  openQuestions({ corpus: named.corpus, ...layoutOf(named) }, { classes: named.classes }, listener, false)
 
 async function openQuestions(
   named: NamedDataset,
-  trained: DataLayout,
+  trained: LearnedLayout,
   listener: CorpusListener,
   isForEvaluation: boolean,
 ): Promise<TestSet> {
@@ -72,7 +72,7 @@ async function openQuestions(
     listener,
   )
   const files = isForEvaluation && heldOut.length > 0 ? heldOut : train
-  const options = { templates: await templatesAmong([asked, answerColumn ?? '']) }
+  const options = { classes: trained.classes, templates: await templatesAmong([asked, answerColumn ?? '']) }
   const ofPair = (promptColumn: string, answerColumn: string) =>
     new Records(usualColumn, { ...options, pair: { promptColumn, answerColumn } })
   const read = (file: DataFile) => {

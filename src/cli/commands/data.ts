@@ -24,7 +24,7 @@ import type { CommandContext } from '../context.js'
 import { fetchModelArgument } from '../options/model-argument.js'
 import { addLayoutOptions, wholeNumber } from '../options/run-options.js'
 import { type Variables, variableArguments, withVariable } from '../options/template-variables.js'
-import { warmStartAssignments } from '../options/warm-start-options.js'
+import { classesOf, warmStartAssignments } from '../options/warm-start-options.js'
 import { exampleTokens, type ShownToken, tokenLines } from '../output/example-tokens.js'
 import { warningOn, withProgress } from '../output/progress.js'
 
@@ -84,8 +84,9 @@ export function addData(program: Command, { io }: CommandContext): void {
         template: trained?.template ?? undefined,
         templateVariables: options.variable,
       })
+      const classes = trained === null ? undefined : await classesOf(trained)
       const run = runSchema.parse({
-        data: { corpus, ...layoutOf(options), ...tokens, template, shards: 1 },
+        data: { corpus, ...layoutOf(options), ...tokens, template, classes, shards: 1 },
         model: { context: 1 },
       })
       let look = null as CorpusSummary | null

@@ -170,14 +170,15 @@ async function openText(
   io: CommandContext['io'],
 ): Promise<Subject> {
   const run = await runOf(path, warningOn(io))
-  const { documentMask, noise, speaker, column, promptColumn, answerColumn } = run?.genesis.run.data ?? {}
+  const { documentMask, noise, speaker, classes, column, promptColumn, answerColumn } =
+    run?.genesis.run.data ?? {}
   const read = (columns: DataLayout) =>
     withProgress(io, `reading ${data.corpus}`, (reading) =>
       openTestText(
         { ...data, template: template ?? undefined },
         { ...silentListener, reading, warn: warningOn(io) },
         tokenizer,
-        { noise, speaker, ...columns },
+        { noise, speaker, classes, ...columns },
       ),
     )
   const isNamed = (data.column ?? data.promptColumn ?? data.answerColumn) !== undefined

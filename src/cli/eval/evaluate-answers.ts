@@ -63,7 +63,7 @@ export async function evaluateAnswers(
   const contestants = await contestantsFor(place, trained, run, compare, io)
   if (corpus === builtinName) throw withoutQuestions('the built-in corpus')
   const job = await withProgress(io, `reading ${corpus}`, async (): Promise<Job> => {
-    const [named, learned] = [{ corpus, ...layoutOf(options) }, layoutOf(run?.genesis.run.data ?? {})]
+    const [named, learned] = [{ corpus, ...layoutOf(options) }, run?.genesis.run.data ?? {}]
     const testSet = await openTestSet(named, learned, { ...silentListener, warn })
     return { io, options, run, testSet, contestants, ...(await inspect(testSet, trained)) }
   })

@@ -20,6 +20,7 @@ import { modelSchema } from '../../protocol/swarmfile/model-schema.js'
 import { requireTransformers } from '../../training/external/launches.js'
 import { predictionsOf } from '../../training/model/config.js'
 import { commandLine } from '../command-line.js'
+import { runOf } from '../source-run.js'
 import { unsetDefaultModelKeys } from './usual-model.js'
 
 /** What the user asked for: a swarm file and the values of `--set`. */
@@ -48,7 +49,8 @@ export async function warmStartAssignments(
       `write it with ${commandLine(['export', from])}, and give that folder`,
     )
   const { model, tokenizer, template } = trained
-  const { context, hasTemplate, hasTokens, adapter } = await checkAsked(trained, from, asked)
+  const { context, hasTemplate, hasTokens, hasClasses, adapter } = await checkAsked(trained, from, asked)
+  const classes = hasClasses ? undefined : await classesOf(trained, say)
   return [
     assignment('run.warmStart', from),
     assignment('run.model', { ...model, context: context ?? inheritedContext(trained) }),
@@ -57,9 +59,20 @@ export async function warmStartAssignments(
     ...(tokenizer.special === undefined || hasTokens
       ? []
       : [assignment('run.data.specialTokens', tokenizer.special)]),
+    ...(classes === undefined ? [] : [assignment('run.data.classes', classes)]),
     // Adapters are trained further as they are.
     ...(adapter && trained.adapter ? [assignment('run.adapter', { ...trained.adapter, ...adapter })] : []),
   ]
+}
+
+/** The form in which a model has learned classes, if its run says so. */
+export async function classesOf({ path }: DescribedModel, say: (note: string) => void = () => {}) {
+  const classes = (await runOf(path, say))?.genesis.run.data.classes
+  if (classes === 'numbers')
+    say(
+      'Classes are read as numbers, as in the run of this model. For their names, add --set run.data.classes=names.',
+    )
+  return classes
 }
 
 /** @param config the text of the model's config.json @throws UserError if skein cannot train it here as asked */
@@ -101,6 +114,7 @@ async function checkAsked(
   readonly context: number | undefined
   readonly hasTemplate: boolean
   readonly hasTokens: boolean
+  readonly hasClasses: boolean
   readonly adapter: object | null
 }> {
   const { run } = document.with([...unsetDefaultModelKeys(document.written), ...set]).value as Written
@@ -114,6 +128,7 @@ async function checkAsked(
     context: modelSchema.safeParse(run?.model ?? {}).data?.context,
     hasTemplate: typeof run?.data?.template === 'string',
     hasTokens: run?.data?.specialTokens != null,
+    hasClasses: run?.data?.classes != null,
     adapter: run?.adapter ?? null,
   }
 }
@@ -123,7 +138,7 @@ interface Written {
   readonly run?: {
     readonly model?: { readonly kind?: unknown; readonly preset?: unknown } | null
     readonly adapter?: object | null
-    readonly data?: Partial<Record<'tokenizer' | 'template' | 'specialTokens', unknown>> | null
+    readonly data?: Partial<Record<'tokenizer' | 'template' | 'specialTokens' | 'classes', unknown>> | null
   } | null
 }
 

@@ -13,6 +13,13 @@ export function featuresIn(metadata = ''): Fields {
   return isObject(features) ? features : {}
 }
 
+/** The same features, in which each class is named by its number. */
+export const withNumbersAsNames = (features: Fields): Fields =>
+  JSON.parse(JSON.stringify(features), (_, one) => {
+    const names = classNamesOf(one)
+    return names === null ? one : { ...one, names: [...names.keys()] }
+  })
+
 export const classNamesOf = (feature: unknown): readonly unknown[] | null =>
   isObject(feature) && feature._type === 'ClassLabel' && Array.isArray(feature.names) ? feature.names : null
 

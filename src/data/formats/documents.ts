@@ -1,7 +1,7 @@
 // Reads the documents of a file in any supported format.
 import { UserError } from '../../base/user-error.js'
 import type { ColumnPair } from '../../protocol/ports/corpus-summary.js'
-import type { DataLayout } from '../../protocol/swarmfile/data-layout.js'
+import type { LearnedLayout } from '../../protocol/swarmfile/data-layout.js'
 import { UnusableConversation } from '../chat/conversation.js'
 import { conversationsOfChat } from '../chat/whatsapp.js'
 import { CorpusStats } from '../corpus-stats.js'
@@ -22,7 +22,7 @@ import { streamWithoutNoise, withoutEmbedded, withoutNoise } from './noise.js'
 import { Records } from './records.js'
 import type { Templates } from './selectors.js'
 
-export interface Reading extends Pick<DataLayout, 'speaker' | 'noise'> {
+export interface Reading extends Pick<LearnedLayout, 'speaker' | 'noise' | 'classes'> {
   /** The column with the text, for tables, JSON, Parquet and Arrow. */
   readonly column: string
   /** The columns of prompts and answers, which are read instead. */
@@ -179,12 +179,12 @@ async function* textsOf(
   file: DataFile,
   form: FileFormat,
   bytes: () => ByteStream,
-  { column, pair, speaker, part, found }: Reading & { readonly found: CorpusStats },
+  { column, pair, speaker, classes, part, found }: Reading & { readonly found: CorpusStats },
   given?: Records,
 ): Rows {
   const onColumn = (name: string) => found.readsAs(file.name, { column: name })
   const templates = await templatesAmong([column, ...Object.values(pair ?? {})])
-  const records = given ?? new Records(column, { pair, templates, found, onColumn })
+  const records = given ?? new Records(column, { pair, templates, classes, found, onColumn })
   switch (form.kind) {
     case 'text':
       return yield* conversationsOfChat(file.name, bytes(), speaker!, found)

@@ -47,14 +47,17 @@ export interface LayoutRequest {
   readonly column: string
   readonly pair?: ColumnPair
   readonly templates?: Templates
+  /** Whether the number of a choice stays a number instead of becoming its letter. */
+  readonly keepsNumbers?: boolean
 }
 
-export function layoutFor(names: readonly string[], { column, pair, templates }: LayoutRequest): Layout {
-  if (pair !== undefined) return namedLayout(names, pair, templates)
+export function layoutFor(names: readonly string[], request: LayoutRequest): Layout {
+  const { column, pair, templates } = request
+  if (pair !== undefined) return namedLayout(names, pair, request)
   if (column !== usualColumn) return columnLayout(names, selectorOf(names, column, templates))
   if (isMessageTree(names))
     return { columns: names.filter((name) => treeColumns.includes(name)), read: treeNodeOf }
-  return usualLayout(names)
+  return usualLayout(names, request)
 }
 
 const lacking = (missing?: string): Layout => ({ columns: [], missing, read: () => null })
@@ -84,7 +87,11 @@ function columnLayout(names: readonly string[], selector: Selector): Layout {
 }
 
 /** For `--prompt-column` and `--answer-column`. */
-function namedLayout(names: readonly string[], named: ColumnPair, templates?: Templates): Layout {
+function namedLayout(
+  names: readonly string[],
+  named: ColumnPair,
+  { templates, keepsNumbers }: LayoutRequest,
+): Layout {
   const { promptColumn, answerColumn } = named
   const wanted = templates?.has(promptColumn) ? [promptColumn] : listed(names, promptColumn)
   const all = [answerColumn, ...wanted].map((one) => selectorOf(names, one, templates))
@@ -105,7 +112,7 @@ function namedLayout(names: readonly string[], named: ColumnPair, templates?: Te
         choices === null ? prompts : prompts.filter(({ columns }) => !options.includes(columns[0]))
       const values = Object.fromEntries([
         ...asked.map((one) => [one.name, one.valueIn(fields, features)]),
-        [answer.name, answerIn(fields, features, answer, choices, promptColumn)],
+        [answer.name, answerIn(fields, features, answer, keepsNumbers ? null : choices, promptColumn)],
       ])
       const isAbsent = ({ kind, name }: Selector) => kind === 'path' && values[name] === undefined
       if (isAbsent(answer)) throw notFound(answer, fields)
@@ -200,7 +207,7 @@ function appendChoices(
 }
 
 /** For usual column names, which need no option. */
-function usualLayout(names: readonly string[]): Layout {
+function usualLayout(names: readonly string[], { keepsNumbers }: LayoutRequest): Layout {
   const known = chatColumns(names, usualColumn)
   const options = choiceColumns(names)
   const others = names.filter((name) => !options.includes(name))
@@ -215,7 +222,7 @@ function usualLayout(names: readonly string[]): Layout {
     columns: [...(headed === null ? known : pairColumns(names, headed, false)), ...options],
     read(fields, features) {
       const choices = quizChoices(fields, options, answer)
-      const value = answerIn(fields, features, answer, choices, pair.prompts.join())
+      const value = answerIn(fields, features, answer, keepsNumbers ? null : choices, pair.prompts.join())
       const row = {
         ...without(fields, choices === null ? [] : options),
         [pair.answer]: (hasTools && callsIn(value)) || value,

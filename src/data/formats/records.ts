@@ -1,12 +1,13 @@
 // Decides what the records of a file hold, a text or a conversation, in the same way for every format.
 import type { ColumnPair } from '../../protocol/ports/corpus-summary.js'
+import type { LearnedLayout } from '../../protocol/swarmfile/data-layout.js'
 import { type Fields, UnusableConversation } from '../chat/conversation.js'
 import { chatColumns, listColumn, orUnusable, questionAndAnswer, unusedField } from '../chat/record.js'
 import { isBookkeeping, isEmpty, plainRow, quoted } from '../chat/values.js'
 import type { CorpusStats } from '../corpus-stats.js'
 import { MissingColumn } from '../data-error.js'
 import { parseCell } from './cells.js'
-import { featuresIn } from './class-names.js'
+import { featuresIn, withNumbersAsNames } from './class-names.js'
 import { columnIn, listOf, usualColumn } from './columns.js'
 import type { Row } from './document.js'
 import { type Layout, layoutFor } from './layouts.js'
@@ -14,7 +15,7 @@ import { isMessageTree } from './message-trees.js'
 import { asOptions, likelyPair, pairRemedy } from './pairs.js'
 import type { Templates } from './selectors.js'
 
-export interface RecordsOptions {
+export interface RecordsOptions extends Pick<LearnedLayout, 'classes'> {
   /** The columns of prompts and answers, if the user named them. */
   readonly pair?: ColumnPair
   /** The parsed templates among the column options. */
@@ -31,6 +32,7 @@ export class Records {
   readonly #found: CorpusStats | undefined
   /** Why the other fields are not used, by their names: most files have the same ones in every row. */
   #latest = { key: '', why: '' }
+  readonly #keepsNumbers: boolean
   readonly #templates: Templates | undefined
   #layout: { readonly key: string; readonly layout: Layout } | undefined
   #features: Fields = {}
@@ -39,11 +41,12 @@ export class Records {
   /** @param column the requested column; the default also stands for any conversation */
   constructor(
     readonly column: string,
-    { pair, templates, found, onColumn = () => {} }: RecordsOptions = {},
+    { pair, templates, classes, found, onColumn = () => {} }: RecordsOptions = {},
   ) {
     this.pair = pair
     this.onColumn = onColumn
     this.#found = found
+    this.#keepsNumbers = classes === 'numbers'
     this.#templates = templates
   }
 
@@ -55,14 +58,23 @@ export class Records {
    */
   useSchema(nested: readonly string[], metadata?: string): void {
     this.#nested = nested
-    this.#features = featuresIn(metadata)
+    const features = featuresIn(metadata)
+    this.#features = this.#keepsNumbers ? withNumbersAsNames(features) : features
   }
 
   #layoutFor(names: readonly string[]): Layout {
     const key = names.join('\0')
     const { column, pair } = this
     if (this.#layout?.key !== key)
-      this.#layout = { key, layout: layoutFor(names, { column, pair, templates: this.#templates }) }
+      this.#layout = {
+        key,
+        layout: layoutFor(names, {
+          column,
+          pair,
+          templates: this.#templates,
+          keepsNumbers: this.#keepsNumbers,
+        }),
+      }
     return this.#layout.layout
   }
 

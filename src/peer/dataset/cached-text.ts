@@ -18,7 +18,7 @@ import type { Tokenizer } from '../../data/tokenizer.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
-import { type DataLayout, layoutOf } from '../../protocol/swarmfile/data-layout.js'
+import { type LearnedLayout, layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import type { DataConfig } from '../../protocol/swarmfile/data-schema.js'
 import type { DataManifest } from '../../protocol/swarmfile/genesis.js'
 import { writeFileAtomically } from '../store/atomic.js'
@@ -33,7 +33,7 @@ export interface CachedText {
 
 /** Everything that the tokens of a text depend on, apart from its files. */
 export interface TextOptions extends SplitOptions {
-  readonly data: DataLayout & Pick<DataConfig, 'corpus' | 'template' | 'heldOut'>
+  readonly data: LearnedLayout & Pick<DataConfig, 'corpus' | 'template' | 'heldOut'>
   readonly tokenizer: Tokenizer
 }
 
@@ -84,7 +84,7 @@ function keyOf(
 ): string {
   const facts = (files: readonly DataFile[]) =>
     files.map(({ name, bytes, changed = 0 }) => [name, bytes, changed])
-  const { column = null, template, heldOut: share } = data
+  const { column = null, template, classes, heldOut: share } = data
   const text = canonicalJson({
     files: [facts(train), facts(heldOut)],
     revision,
@@ -95,6 +95,7 @@ function keyOf(
     tokenizer: tokenizer.name,
     ...layoutOf(data),
     ...(template !== undefined && { template }),
+    ...(classes !== undefined && { classes }),
     ...(tokenizer.special !== undefined && { endOfText: tokenizer.endOfText }),
   })
   return contentName(new TextEncoder().encode(text)).slice(0, 32)

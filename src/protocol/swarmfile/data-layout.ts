@@ -8,6 +8,8 @@ export const layoutKeys = [...splitKeys, ...columnKeys, 'speaker', 'noise'] as c
 type LayoutKey = (typeof layoutKeys)[number]
 
 export type DataLayout = Readonly<Pick<DataConfig, LayoutKey>>
+/** With the form of classes, which belongs to the model, and so holds for every site and dataset. */
+export type LearnedLayout = DataLayout & Readonly<Pick<DataConfig, 'classes'>>
 type Given = { readonly [Key in LayoutKey]?: string | null }
 
 /** Picks those that are set, from options or from `run.data`. */

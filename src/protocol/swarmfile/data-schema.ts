@@ -122,6 +122,12 @@ export const dataSchema = z.strictObject({
     .describe(
       'Column or field with the answers or labels to learn, a path such as `answers.text`, or a template.',
     ),
+  classes: z
+    .enum(['names', 'numbers'])
+    .optional()
+    .describe(
+      "Whether classes and the answers of a quiz are learned as `names` and letters, the default, or as the `numbers` that the files store. `--from` a run keeps that run's choice.",
+    ),
   speaker: z
     .string()
     .min(1)
