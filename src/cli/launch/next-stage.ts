@@ -5,6 +5,7 @@ import { resolve } from 'node:path'
 import { isLocalCorpus } from '../../data/corpus-check.js'
 import { silentListener } from '../../data/corpus-source.js'
 import { withoutRevision } from '../../data/hub/reference.js'
+import { checkReadable } from '../../data/readable-share.js'
 import { isOwnCorpus, loadGenesis } from '../../peer/join/founding.js'
 import { noEffect } from '../../peer/options/idle-options.js'
 import { archiveStage, restoreStage } from '../../peer/stages/stage-folders.js'
@@ -70,7 +71,7 @@ async function handOverToNewData(folder: string, genesis: Genesis, data: DataCon
     import('../../peer/stages/handover.js'),
     import('../../peer/stages/other-data.js'),
   ])
-  const change = await changeOfData(folder, genesis, data, silentListener)
+  const change = await changeOfData(folder, genesis, data, { ...silentListener, found: checkReadable })
   if (change === null) return void io.stderr.write(unchanged)
   const next = await handOver(folder, genesis, change)
   io.stderr.write(

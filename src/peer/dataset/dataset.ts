@@ -67,6 +67,8 @@ export interface LoadOptions {
   readonly packing?: Packing | 'none'
   /** Whether a text may be streamed that could also be read as a whole. Only a new run on common data has that choice. */
   readonly mayStream?: boolean
+  /** Set if a run has begun on this dataset, so that it is not refused for what cannot be read. */
+  readonly isInUse?: boolean
 }
 
 /**
@@ -81,7 +83,7 @@ export async function loadDataset(
   run: RunConfig,
   corpus: string,
   listener = silentListener,
-  { texts = textCacheFolder(process.env), packing: known, mayStream = false }: LoadOptions = {},
+  { texts = textCacheFolder(process.env), packing: known, mayStream = false, isInUse }: LoadOptions = {},
 ): Promise<Dataset> {
   const looks: CorpusSummary[] = []
   const { surveyed, ...read } = await readDataset(
@@ -90,7 +92,7 @@ export async function loadDataset(
     { ...listener, found: (look) => looks.push(look) },
     { texts, mayStream },
   )
-  if (known !== 'none') looks.forEach(checkReadable)
+  if (known !== 'none' && !isInUse) looks.forEach(checkReadable)
   const isPacked = read.tokens.masksPrompts && known !== 'none'
   const dataset = isPacked ? packed(run, read, looks[0], listener, known) : read
   if (!isPacked) for (const look of looks) listener.found?.(look)
@@ -143,7 +145,7 @@ async function readDataset(
   run: RunConfig,
   corpus: string,
   listener: CorpusListener,
-  { texts, mayStream }: Required<Omit<LoadOptions, 'packing'>>,
+  { texts, mayStream }: Required<Pick<LoadOptions, 'texts' | 'mayStream'>>,
 ): Promise<Dataset & { readonly surveyed?: Surveyed }> {
   const { data, model } = run
   await loadCustomModel(model)

@@ -127,6 +127,7 @@ async function commonText(
     const listener = { ...corpusReports(reporter, stop), hasOtherSource: path === everywhere }
     const dataset = await loadDataset(run, path, listener, {
       packing: manifest.packing,
+      isInUse: true,
       texts: options.checkedStage === undefined ? textsBeside(folder) : groupPaths(folder).cache,
     })
     checkDataset(dataset, genesis)

@@ -39,7 +39,7 @@ export async function changeOfData(
   const context = canGrow(run.model) ? (written.model.context ?? null) : predictionsOf(run.model)
   const toFit = withValues(run, { 'inner.batch': written.inner.batch, 'model.context': context })
   const load = (mayStream: boolean) =>
-    loadDataset(toFit, data.corpus, listener, { texts: textsBeside(folder), mayStream })
+    loadDataset(toFit, data.corpus, listener, { texts: textsBeside(folder), mayStream, isInUse: true })
   const dataset = await load(true)
   const { manifest, rowsPerStep } = dataset
   const { content, stream, trainTokens } = genesis.data
