@@ -48,10 +48,11 @@ export async function loadOwnText(
   return { dataset, run: fittedRun(whole, dataset) }
 }
 
-/** A run's settings as they were before they were fitted to the founder's text. Template and replay are the same for all sites. */
+/** A run's settings as they were before they were fitted to the founder's text. Classes, template and replay are the same for all sites. */
 export function unfitted(run: RunConfig, { written }: Genesis): RunConfig {
   const before = withValues(run, {
     ...written,
+    'data.classes': run.data.classes ?? null,
     'data.template': run.data.template ?? null,
     'inner.replay': run.inner.replay ?? null,
   })

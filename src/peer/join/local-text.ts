@@ -32,6 +32,7 @@ import { emptyDataset, needsNoData } from '../holder.js'
 import type { PeerOptions } from '../options/peer-options.js'
 import type { Reporter } from '../reporter.js'
 import { groupPaths, runPaths, textsBeside } from '../store/run-paths.js'
+import { withClassNumbers } from '../upgrade/class-numbers.js'
 import { ownFile } from './founding.js'
 
 interface Entering extends Pick<CorpusFetch, 'mesh' | 'stop'> {
@@ -53,11 +54,11 @@ export async function localText(
   const wanted = { ...entering, manifest, paths: runPaths(folder) }
   if (manifest.tokenizer !== undefined) entering.enter()
   const data = await withTokenizer(genesis, wanted, swarm?.run.data.tokenizer ?? null)
-  const run = { ...genesis.run, model, data }
+  const run = withClassNumbers({ ...genesis.run, model, data }, manifest)
   if (!isPrivate(run)) return { run, dataset: await commonText(genesis, run, options, wanted) }
   if (needsNoData(options, run)) return { run, dataset: await emptyDataset(run, manifest) }
   const own = {
-    ...data,
+    ...run.data,
     corpus: corpus ?? swarm?.run.data.corpus ?? ownFile,
     ...layoutOf(swarm?.run.data ?? options),
   }

@@ -7,6 +7,7 @@ import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { contentOfModule } from '../../training/model/custom/load.js'
 import { type RunPaths, runPaths } from '../store/run-paths.js'
+import { withClassNumbers } from '../upgrade/class-numbers.js'
 import { isOwnCorpus, ownFile } from './founding.js'
 
 /** Replaces paths that no longer lead to the run's files. */
@@ -37,13 +38,14 @@ export function withStoredFiles(
 }
 
 /** A run's settings with other data, and with the tokenizer and the model's code that its folder has. */
-export function withData(folder: string, { run }: Genesis, data = run.data): RunConfig {
+export function withData(folder: string, { run, data: manifest }: Genesis, data = run.data): RunConfig {
   const paths = runPaths(folder)
-  return {
+  const placed = {
     ...run,
     model: { ...run.model, ...(run.model.module && { module: paths.model }) },
     data: { ...data, tokenizer: run.data.tokenizer === ownFile ? paths.tokenizer : run.data.tokenizer },
   }
+  return withClassNumbers(placed, manifest)
 }
 
 /** The user's file comes first, because it may import others beside it. @throws UserError if there is none */

@@ -75,5 +75,7 @@ async function changeOfOwnData(
   const { dataset } = await loadOwnText(unfitted(run, genesis), listener, textsBeside(folder))
   const known = (await storedLedger(paths))?.members.get(genesis.founder)?.home?.text.revision
   if (known === revisionOf(dataset.manifest, await loadSiteKey(paths, founder.key))) return null
-  return { dataset, genesis: { ...genesis, data: withoutIdentity(dataset.manifest) } }
+  const fitted = withValues(genesis.run, { 'data.classes': run.data.classes ?? null })
+  const written = valuesBefore(withValues(genesis.run, genesis.written), fitted)
+  return { dataset, genesis: { ...genesis, run: fitted, written, data: withoutIdentity(dataset.manifest) } }
 }

@@ -3,6 +3,7 @@
 import type { RunConfig } from './run-schema.js'
 
 export const fittedKeys = [
+  'data.classes',
   'data.documentMask',
   'data.homeSteps',
   'data.shards',

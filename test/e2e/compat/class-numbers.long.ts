@@ -67,6 +67,23 @@ describe('A model that has learned class numbers', () => {
     assert.doesNotMatch(written, /"expected":"(neg|pos)"/)
   })
 
+  it('keeps its numbers in the next stage of its run, on every peer', async () => {
+    const up = place.start(
+      'up',
+      '--resume',
+      '--out',
+      'pair',
+      '--corpus',
+      'imdb',
+      '--stop-after',
+      '100000',
+      '--json',
+    )
+    await up.shows(/"type":"applied"[^\n]*"worker":"rook"/)
+    const { run, continues } = genesisIn(join(place.folder, 'pair'))
+    assert.deepEqual([continues?.stage, await answersIn('imdb', run)], [2, ['0', '1']])
+  })
+
   it('hands its numbers on with --from, unless names are asked for', async () => {
     const next = async (from: string, out: string, ...more: string[]) => {
       const columns = ['--prompt-column', 'text', '--answer-column', 'label']

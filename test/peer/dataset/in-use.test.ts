@@ -8,7 +8,7 @@ import { withFiles } from '../../data/files.js'
 describe('A dataset of which half cannot be read', () => {
   const files = {
     'notes.txt': 'One goose follows another.\n'.repeat(400),
-    'old.doc': Buffer.alloc(10_000, 0xd0),
+    'old.doc': Buffer.from('\xd0\xcf\x11\xe0'.padEnd(10_000, '\0'), 'latin1'),
   }
   const run = runSchema.parse({ data: { shards: 1 }, model: { context: 16 } })
 
