@@ -80,6 +80,8 @@ describe('A model that has learned class numbers', () => {
       '--json',
     )
     await up.shows(/"type":"applied"[^\n]*"worker":"rook"/)
+    up.process.kill('SIGINT')
+    await up.ended
     const { run, continues } = genesisIn(join(place.folder, 'pair'))
     assert.deepEqual([continues?.stage, await answersIn('imdb', run)], [2, ['0', '1']])
   })
