@@ -146,10 +146,7 @@ async function issueTickets(peer: EnteredPeer, renewed?: true): Promise<readonly
   )
 }
 
-/**
- * The cluster that a peer was last in, whose state its disk holds. Taken from the ledger there, or else from its
- * last status; null if it has neither.
- */
+/** The cluster that a peer was last in, from its ledger or else its last status; null if it has neither. */
 function lastCluster({ paths }: PeerDisk, { key, snapshot }: Identity): string | null {
   return (
     snapshot?.snapshot.ledger.members.get(identityOf(key))?.cluster ??

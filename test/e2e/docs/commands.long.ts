@@ -67,7 +67,6 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
   [/^skein up solo --corpus .*--for/, { append: '--set peers.0.slowdown=10', until: /step \d+ of \d+/ }],
   [/^skein join .*--name attic/, { append: '--set slowdown=10', until: /step \d+ of \d+/ }],
   [/^skein (join|peer)|^skein up .*--(for|listen|resume)\b/, { until: /step \d+ of \d+/ }],
-  [/^skein up hierarchy/, { append: '--stop-after 1' }],
   [/^skein up .*--from/, { append: few }],
   [/^skein up/, { append: `${few} ${nano}` }],
   // Runs of at most 40 steps.
