@@ -10,8 +10,8 @@ export const isOfClusterSwarm = (line: string): boolean =>
   /^\{"time":"[^"]*","peer":"[^"]*","swarm":/.test(line)
 
 /** The status of a peer in a hierarchy had the version of its cluster, and that of the run in `above`. */
-export const withRunVersion = (status: { readonly above?: { readonly version: number } }): object =>
-  status.above === undefined ? status : { ...status, version: status.above.version }
+export const withRunVersion = (status: { readonly above?: { readonly version: number } | null }): object =>
+  status.above == null ? status : { ...status, version: status.above.version }
 
 export function completeRecord(record: RunRecord): RunRecord {
   if (record.type === 'run-finished') return { ...record, sentBy: record.sentBy ?? {} }
