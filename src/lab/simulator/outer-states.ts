@@ -1,10 +1,10 @@
 // The versions that a simulated process holds. They are passed between peers by reference; only the
 // size of their bytes matters.
 
-import pLimit from 'p-limit'
 import type { Hash, Version } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import type { ServedThetas } from '../../peer/runtime/executor.js'
+import { inTurn } from '../../peer/runtime/in-turn.js'
 import type { FetchedThetas } from '../../peer/runtime/model-fetches.js'
 import type { LatestStates } from '../../peer/runtime/replica-duties.js'
 import type { ApplyEntry } from '../../protocol/core/ledger/entries.js'
@@ -47,7 +47,7 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Ser
   readonly isOnDisk = false
   /** Apart from the versions, whose digests are compared between peers. */
   readonly #broadcasts = new Map<Version, Float32Array>()
-  readonly #turns = pLimit(1)
+  readonly #turns = inTurn()
   #newest: Version
   #oldestWhole: Version = 0
 

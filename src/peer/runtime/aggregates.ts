@@ -4,7 +4,6 @@
 // that is unavailable or invalid is left out with a warning. If averaging fails altogether, the team head reports its
 // own contribution instead, so the core always gets an `aggregated` event.
 
-import pLimit from 'p-limit'
 import type { AssignmentId, Hash } from '../../base/ids.js'
 import { sum } from '../../base/statistics.js'
 import type { Vector } from '../../base/vectors.js'
@@ -19,6 +18,7 @@ import { cosine, Sketcher } from '../../protocol/vectors/sketch.js'
 import type { EncodedGradient } from './coding.js'
 import { decodeLazily } from './contents.js'
 import type { Dispatch } from './driver.js'
+import { inTurn } from './in-turn.js'
 import { formatProblem, type PayloadFormat, payloadProblem } from './payload-check.js'
 import { reasonOf } from './reason.js'
 import type { Rounds } from './rounds.js'
@@ -65,7 +65,7 @@ export class Aggregates {
   readonly #residualBuffers: WritableVector[] = []
   /** The average that awaits its verdict. Its residual replaces `#residual` only if it is applied. */
   #latest: { readonly assignment: AssignmentId; readonly coded: EncodedGradient } | null = null
-  readonly #queue = pLimit(1)
+  readonly #queue = inTurn()
 
   constructor(private readonly parts: AggregateParts) {}
 

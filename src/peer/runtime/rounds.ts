@@ -10,7 +10,6 @@
 // An aborted round is not reported and leaves the residual unchanged. An error in training or encoding fails only the
 // round, but an error in saving stops the peer.
 
-import pLimit from 'p-limit'
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Hash, Version } from '../../base/ids.js'
 import { type Vector, type WritableVector, whileKept } from '../../base/vectors.js'
@@ -27,6 +26,7 @@ import { fragmentAt } from '../../protocol/vectors/fragments.js'
 import type { MixingState } from '../../protocol/vectors/mixing.js'
 import type { GradientEncoder } from './coding.js'
 import type { Dispatch } from './driver.js'
+import { inTurn } from './in-turn.js'
 import { Overlap, type OverlappedResult, type SliceArithmetic } from './overlap.js'
 import { Positions, type UnmergedContribution } from './positions.js'
 import { reasonOf } from './reason.js'
@@ -113,7 +113,7 @@ export class Rounds {
   /** Why the latest round failed; null if it succeeded. */
   #failure: Error | null = null
   /** Serializes encoding and verdicts, because each of them reads the residual that the previous one left. */
-  readonly #queue = pLimit(1)
+  readonly #queue = inTurn()
   /** Resolves once the latest result in the trainer's memory has been read; the next round overwrites it. */
   #resultRead: Promise<unknown> = Promise.resolve()
 
