@@ -1,6 +1,6 @@
 // Describes a swarm in a program: by the path of a swarm file, or by an object with the same content.
 import type * as z from 'zod'
-import { openSwarmFile, swarmIn } from '../peer/swarm-source.js'
+import { openSwarmFile, swarmIn } from '../peer/options/swarm-source.js'
 import { SwarmDocument } from '../protocol/swarmfile/document.js'
 import { type Checks, validated } from '../protocol/swarmfile/parse.js'
 import type { SwarmFile, swarmFileSchema } from '../protocol/swarmfile/schema.js'

@@ -7,10 +7,10 @@ import { hasWideTokens, type Tokens } from '../base/tokens.js'
 import type { TokenSplit } from '../protocol/ports/trainer.js'
 import type { DataManifest } from '../protocol/swarmfile/genesis.js'
 import { bytesUnder } from '../protocol/vectors/vector.js'
-import { builtinName } from './corpus.js'
+import { builtinName } from './corpus/corpus.js'
 import { isHubReference } from './hub/reference.js'
-import { isBuiltinTokenizer } from './open-tokenizer.js'
-import type { Tokenizer } from './tokenizer.js'
+import { isBuiltinTokenizer } from './tokenizers/open-tokenizer.js'
+import type { Tokenizer } from './tokenizers/tokenizer.js'
 
 /**
  * Stamps the manifest of a dataset that is read from files, and keys the caches of tokens. Raise it whenever a file

@@ -174,7 +174,7 @@ export async function withReplaySetup(
 ): Promise<TrainerSetup> {
   if (!run.inner.replay || setup.adapted === undefined || tokenizer === null) return setup
   // A tab downloads Jinja only if it needs it.
-  const { replaySetup } = await import('./dataset/replay-setup.js')
+  const { replaySetup } = await import('./replay/replay-setup.js')
   const peers = run.inner.split ? Math.max(run.startPeers, setup.hasJoined ? 2 : 1) : 1
   const share = peers > 1 && name !== undefined ? { peers, name } : undefined
   return { ...setup, replay: replaySetup(run, setup, tokenizer, manifest.chats?.system, share) }

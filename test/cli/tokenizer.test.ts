@@ -1,7 +1,7 @@
 // `skein tokenizer train`: what it writes and what it prints.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { openTokenizer } from '../../src/data/open-tokenizer.js'
+import { openTokenizer } from '../../src/data/tokenizers/open-tokenizer.js'
 import { withFiles } from '../data/files.js'
 import { answer } from './answers.js'
 

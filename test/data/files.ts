@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { parquetWriteBuffer } from 'hyparquet-writer'
-import type { Text } from '../../src/data/text-builder.js'
+import type { Text } from '../../src/data/corpus/text-builder.js'
 
 /** Calls `use` with a temporary folder that contains these files, and removes it afterwards. */
 export async function withFiles(

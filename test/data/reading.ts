@@ -1,7 +1,7 @@
 // Reads a corpus for a test, or returns the error that refuses it.
 import assert from 'node:assert/strict'
 import { UserError } from '../../src/base/user-error.js'
-import { openCorpus } from '../../src/data/corpus.js'
+import { openCorpus } from '../../src/data/corpus/corpus.js'
 import { wholeText } from './files.js'
 
 export async function textOf(corpus: string, column?: string): Promise<string> {

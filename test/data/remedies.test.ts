@@ -5,7 +5,7 @@ import { chmodSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync 
 import { join, resolve } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { tableFromArrays, tableToIPC } from '@uwdata/flechette'
-import { maxBytesInMemory, TextBuilder } from '../../src/data/text-builder.js'
+import { maxBytesInMemory, TextBuilder } from '../../src/data/corpus/text-builder.js'
 import { parquetOf, withFiles, zstdOf } from './files.js'
 import { refusalOf, textOf } from './reading.js'
 

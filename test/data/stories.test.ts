@@ -1,7 +1,7 @@
 // The built-in corpus, which stored runs pin.
 import assert from 'node:assert/strict'
 import { sha256 } from '../../src/base/node/sha256.js'
-import { builtinCorpus } from '../../src/data/corpus.js'
+import { builtinCorpus } from '../../src/data/corpus/corpus.js'
 import { wholeText } from './files.js'
 
 describe('The built-in corpus', () => {

@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import { mean } from '../../base/statistics.js'
 import type { Int8Result, Int8Row } from '../../lab/bench/finetune/int8-bench.js'
-import { openSwarmFile, swarmIn } from '../../peer/swarm-source.js'
+import { openSwarmFile, swarmIn } from '../../peer/options/swarm-source.js'
 import { loss } from '../../views/format/format.js'
 import type { CommandContext } from '../context.js'
 import { assignmentsFrom } from '../options/from-option.js'

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
 import { isHubReference } from '../../data/hub/reference.js'
-import { readSwarmText, readyMadePath } from '../../peer/swarm-source.js'
+import { readSwarmText, readyMadePath } from '../../peer/options/swarm-source.js'
 import { commandLine, exampleModel } from '../command-line.js'
 
 /** The names that other trainers have for skein's options. */

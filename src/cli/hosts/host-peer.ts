@@ -2,11 +2,11 @@
 
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { entryCodec } from '../../peer/durable-log.js'
 import { loadGenesis } from '../../peer/join/founding.js'
 import { withOriginalConfig } from '../../peer/join/resuming.js'
 import { allStop, type PeerOptions } from '../../peer/options/peer-options.js'
 import { restoreStage } from '../../peer/stages/stage-folders.js'
+import { entryCodec } from '../../peer/state/durable-log.js'
 import { replaceFile } from '../../peer/status/replace-file.js'
 import { onStopRequest } from '../../peer/status/stop-requests.js'
 import { lockPeer } from '../../peer/store/folder-lock.js'

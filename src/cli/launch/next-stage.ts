@@ -2,10 +2,10 @@
 // starts over from its result, and any other run is handed over.
 
 import { resolve } from 'node:path'
-import { isLocalCorpus } from '../../data/corpus-check.js'
-import { silentListener } from '../../data/corpus-source.js'
+import { isLocalCorpus } from '../../data/corpus/check.js'
+import { checkReadable } from '../../data/corpus/readable-share.js'
+import { silentListener } from '../../data/corpus/source.js'
 import { withoutRevision } from '../../data/hub/reference.js'
-import { checkReadable } from '../../data/readable-share.js'
 import { isOwnCorpus, loadGenesis } from '../../peer/join/founding.js'
 import { noEffect } from '../../peer/options/idle-options.js'
 import { archiveStage, restoreStage } from '../../peer/stages/stage-folders.js'

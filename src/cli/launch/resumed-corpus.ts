@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path'
 import { UserError } from '../../base/user-error.js'
-import { isLocalCorpus } from '../../data/corpus-check.js'
+import { isLocalCorpus } from '../../data/corpus/check.js'
 import { isHubReference } from '../../data/hub/reference.js'
 import { loadContacts } from '../../peer/join/contacts.js'
 import { isOwnCorpus, loadGenesis, ownFile } from '../../peer/join/founding.js'

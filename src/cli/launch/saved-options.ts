@@ -3,7 +3,7 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import type { Command } from 'commander'
-import { isLocalCorpus } from '../../data/corpus-check.js'
+import { isLocalCorpus } from '../../data/corpus/check.js'
 import { isOwnCorpus, ownFile } from '../../peer/join/founding.js'
 import { optionRows } from '../../peer/options/table.js'
 import { replaceFile } from '../../peer/status/replace-file.js'

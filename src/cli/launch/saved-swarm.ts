@@ -1,8 +1,8 @@
 // Reads the copy of the swarm file in a run folder.
 
 import { existsSync } from 'node:fs'
+import { openSwarmFile } from '../../peer/options/swarm-source.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
-import { openSwarmFile } from '../../peer/swarm-source.js'
 import { type DataLayout, layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import { checked } from '../../protocol/swarmfile/parse.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'

@@ -1,8 +1,8 @@
 // `--from`: starts a run from a trained model, with its sizes and its tokenizer.
 
 import { UserError } from '../../base/user-error.js'
-import { openTokenizer } from '../../data/open-tokenizer.js'
-import { sameTokens } from '../../data/same-tokens.js'
+import { openTokenizer } from '../../data/tokenizers/open-tokenizer.js'
+import { sameTokens } from '../../data/tokenizers/same-tokens.js'
 import {
   type DescribedModel,
   describeModel,
@@ -11,7 +11,7 @@ import {
 } from '../../peer/checkpoints/trained-model.js'
 import { modelDifference } from '../../peer/checkpoints/warm-start-checks.js'
 import { canGrow } from '../../peer/dataset/packed-text.js'
-import { checkCanFit } from '../../peer/least-memory.js'
+import { checkCanFit } from '../../peer/preflight/least-memory.js'
 import { decoderOf, isPretrained, sizesIn, whyTransformersIn } from '../../peer/pretrained/pretrained.js'
 import { adapterSchema } from '../../protocol/swarmfile/adapter-schema.js'
 import { assignment } from '../../protocol/swarmfile/assignments.js'

@@ -3,7 +3,7 @@
 import { basename, join } from 'node:path'
 import { quoted } from '../../base/node/shell.js'
 import { templateOf } from '../../data/chat/template.js'
-import { plainTokens } from '../../data/special-tokens.js'
+import { plainTokens } from '../../data/tokenizers/special-tokens.js'
 import type { Origin } from '../../peer/checkpoints/origin.js'
 import type { DescribedModel } from '../../peer/checkpoints/trained-model.js'
 import type { GgufExport } from '../../peer/pretrained/gguf.js'

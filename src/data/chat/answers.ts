@@ -1,6 +1,6 @@
 // Writes a conversation as texts in which only what the model should write is learned: answers and their endings.
 
-import { BOUNDARY, type Tokenizer, tokensAfter } from '../tokenizer.js'
+import { BOUNDARY, type Tokenizer, tokensAfter } from '../tokenizers/tokenizer.js'
 import type { Conversation } from './conversation.js'
 import { withMarks } from './loss-mask.js'
 import { closesReasoning, opensReasoning, thinkTags } from './reasoning.js'

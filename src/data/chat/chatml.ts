@@ -1,6 +1,6 @@
 // ChatML, the chat template for models that have none of their own.
-import { singleToken } from '../special-tokens.js'
-import type { Tokenizer } from '../tokenizer.js'
+import { singleToken } from '../tokenizers/special-tokens.js'
+import type { Tokenizer } from '../tokenizers/tokenizer.js'
 
 /** Written exactly in the form that other programs recognise. */
 export const chatml =

@@ -1,6 +1,6 @@
 // Where a model's answer ends.
-import { endsOf } from '../special-tokens.js'
-import type { Tokenizer } from '../tokenizer.js'
+import { endsOf } from '../tokenizers/special-tokens.js'
+import type { Tokenizer } from '../tokenizers/tokenizer.js'
 import type { ChatTemplate } from './template.js'
 
 /** The token sequences that end an answer: the template's, and those that end any text. */

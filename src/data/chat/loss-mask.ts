@@ -1,6 +1,6 @@
 // Marks parts of a text that are read but not learned, such as the questions in a conversation. Each is
 // enclosed in two bytes that never occur in UTF-8.
-import type { Range, Text } from '../text-builder.js'
+import type { Range, Text } from '../corpus/text-builder.js'
 
 const opening = 0xfe
 const closing = 0xff

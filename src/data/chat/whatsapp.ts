@@ -1,5 +1,5 @@
 // Turns a WhatsApp chat into conversations in which one person is the assistant.
-import type { CorpusStats } from '../corpus-stats.js'
+import type { CorpusStats } from '../corpus/stats.js'
 import { maxUnpackedBytes, tooLarge, Unreadable } from '../documents/unreadable.js'
 import type { ByteStream } from '../formats/bytes.js'
 import { columnIn, listOf } from '../formats/columns.js'

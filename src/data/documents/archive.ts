@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer'
 import { Readable } from 'node:stream'
 import { crc32 } from 'node:zlib'
 import yauzl, { type Entry, type ZipFile } from 'yauzl'
-import type { DataFile } from '../data-file.js'
+import type { DataFile } from '../corpus/data-file.js'
 import { damaged, encrypted, maxUnpackedBytes, resave, tooLarge, Unreadable, wholeOf } from './unreadable.js'
 
 const maxEntries = 50_000

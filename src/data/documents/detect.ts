@@ -1,5 +1,5 @@
 // Recognises documents, archives, mail and drawings.
-import type { FileFormat } from '../data-file.js'
+import type { FileFormat } from '../corpus/data-file.js'
 import type { Refusal } from '../formats/binary-formats.js'
 import { withoutPassword } from './unreadable.js'
 

@@ -1,7 +1,7 @@
 // The text of a Word document and its footnotes, with tracked changes accepted.
 
-import type { CorpusStats } from '../corpus-stats.js'
-import type { DataFile } from '../data-file.js'
+import type { DataFile } from '../corpus/data-file.js'
+import type { CorpusStats } from '../corpus/stats.js'
 import { Archive } from './archive.js'
 import { bullet, Lists } from './docx-lists.js'
 import { earlierFormats, type Format, readProperty, stylesOf } from './docx-styles.js'

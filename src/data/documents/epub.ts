@@ -1,6 +1,6 @@
 // The text of an e-book, with its chapters in reading order.
 import { unescape as unescaped } from 'node:querystring'
-import type { DataFile } from '../data-file.js'
+import type { DataFile } from '../corpus/data-file.js'
 import { streamOf } from '../formats/bytes.js'
 import { utf8Of } from '../formats/encoding.js'
 import { textOfHtml } from '../formats/html.js'

@@ -1,8 +1,8 @@
 // The text of a PDF without running heads and page numbers, or why it has none.
 import { ServiceThread } from '../../base/node/thread-calls.js'
 import { UserError } from '../../base/user-error.js'
-import type { CorpusStats } from '../corpus-stats.js'
-import type { DataFile } from '../data-file.js'
+import type { DataFile } from '../corpus/data-file.js'
+import type { CorpusStats } from '../corpus/stats.js'
 import { unknownSymbols } from './notation.js'
 import type { PdfLimits, PdfReader, PdfText } from './pdf-worker.js'
 import { encrypted, maxUnpackedBytes, resave, tooLarge, Unreadable, wholeOf } from './unreadable.js'

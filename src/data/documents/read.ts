@@ -1,8 +1,8 @@
 // Hands a document to the reader for its kind, each of which is loaded only when needed.
 import { quoted } from '../chat/values.js'
-import type { CorpusStats } from '../corpus-stats.js'
+import type { DataFile, DocumentKind } from '../corpus/data-file.js'
+import type { CorpusStats } from '../corpus/stats.js'
 import { MissingColumn } from '../data-error.js'
-import type { DataFile, DocumentKind } from '../data-file.js'
 import { isCompressed } from '../formats/bytes.js'
 import type { Rows } from '../formats/document.js'
 import type { Records } from '../formats/records.js'

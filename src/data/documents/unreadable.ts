@@ -1,6 +1,6 @@
 // Why a document gives no text, and the limits on what is read into memory.
 import { UserError } from '../../base/user-error.js'
-import type { DataFile } from '../data-file.js'
+import type { DataFile } from '../corpus/data-file.js'
 import { openBytes } from '../formats/bytes.js'
 
 /** A document that gives no text. It is fatal if the user named the file; within a folder, the file is skipped. */

@@ -1,6 +1,6 @@
 // The sheets of an Excel workbook, with each cell as Excel shows it.
 import { format, isDateFormat } from 'numfmt'
-import type { DataFile } from '../data-file.js'
+import type { DataFile } from '../corpus/data-file.js'
 import type { Row } from '../formats/table-dialect.js'
 import { Archive } from './archive.js'
 import { inFont, NotationWriter, type Script, scriptOf } from './notation.js'

@@ -2,8 +2,8 @@
 // document.
 import { type DataType, type StructType, Type, tableFromIPC } from '@uwdata/flechette'
 import type { Fields } from '../chat/conversation.js'
+import type { DataFile } from '../corpus/data-file.js'
 import { dataError } from '../data-error.js'
-import type { DataFile } from '../data-file.js'
 import { type ArrowHead, arrowHead } from './arrow-head.js'
 import { featuresKey } from './class-names.js'
 import type { Rows } from './document.js'

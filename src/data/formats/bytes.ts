@@ -2,8 +2,8 @@
 import { pipeline, Readable } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 import { Decompress } from 'fzstd'
+import type { DataFile } from '../corpus/data-file.js'
 import { dataError } from '../data-error.js'
-import type { DataFile } from '../data-file.js'
 
 export type ByteStream = AsyncGenerator<Uint8Array, void, undefined>
 

@@ -2,8 +2,8 @@
 
 import { TextDecoder } from 'node:util'
 import { markedEncoding } from '../../base/node/text-encoding.js'
+import type { DataFile, FileFormat } from '../corpus/data-file.js'
 import { dataError } from '../data-error.js'
-import type { DataFile, FileFormat } from '../data-file.js'
 import { documentFormat, drawingOf } from '../documents/detect.js'
 import { type Refusal, refusalOf, unknownBinary } from './binary-formats.js'
 import { compressionOf, decompressedName, openBytes } from './bytes.js'

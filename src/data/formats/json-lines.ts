@@ -1,5 +1,5 @@
 // Reads JSON Lines, the format of C4: each line is an object with one document.
-import type { DataFile } from '../data-file.js'
+import type { DataFile } from '../corpus/data-file.js'
 import type { ByteStream } from './bytes.js'
 import type { Rows } from './document.js'
 import { checkLength, textsOfRecord } from './json-record.js'

@@ -1,6 +1,7 @@
 // Reads a JSON file that is one list with a document in each element. Only one element is in memory at a time.
+
+import type { DataFile } from '../corpus/data-file.js'
 import { dataError } from '../data-error.js'
-import type { DataFile } from '../data-file.js'
 import type { ByteStream } from './bytes.js'
 import type { Rows } from './document.js'
 import { checkLength, nameOf, textsOfRecord } from './json-record.js'

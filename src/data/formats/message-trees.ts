@@ -3,7 +3,7 @@ import { type Conversation, type Fields, type Message, UnusableConversation } fr
 import { messagesOf } from '../chat/messages.js'
 import { unusedField } from '../chat/record.js'
 import { flagOf, isEmpty } from '../chat/values.js'
-import type { CorpusStats } from '../corpus-stats.js'
+import type { CorpusStats } from '../corpus/stats.js'
 import { numberIn } from './cells.js'
 import type { Row, Rows } from './document.js'
 

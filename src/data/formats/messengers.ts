@@ -3,8 +3,8 @@
 
 import { normalizeConversation } from '../chat/conversation.js'
 import { speakerRemedy, speakersIn } from '../chat/whatsapp.js'
+import type { Messenger } from '../corpus/data-file.js'
 import { dataError } from '../data-error.js'
-import type { Messenger } from '../data-file.js'
 
 /** A date and a time in the phone's format, as iOS or Android writes them. */
 const when = String.raw`\d{1,4}[./-] ?\d{1,2}[./-] ?\d{1,4}\.?,? \d{1,2}[:.]\d\d(?:[:.]\d\d)?(?:\s?[ap]\.?\s?m\.?)?`

@@ -1,6 +1,6 @@
 // Drops what is stored as text but is not language: base64, inline SVG and the headers of pasted mail.
 import type { Conversation } from '../chat/conversation.js'
-import type { CorpusStats } from '../corpus-stats.js'
+import type { CorpusStats } from '../corpus/stats.js'
 import { transportField } from '../documents/detect.js'
 import type { ByteStream } from './bytes.js'
 

@@ -1,6 +1,6 @@
 // Detects the separator and quoting of a table from its first rows.
 import Papa from 'papaparse'
-import type { Quotes, Separator, TableDialect } from '../data-file.js'
+import type { Quotes, Separator, TableDialect } from '../corpus/data-file.js'
 import { columnIn } from './columns.js'
 
 export type Row = readonly string[]

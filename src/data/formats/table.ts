@@ -1,7 +1,7 @@
 // Reads tables exported from spreadsheets and databases: each row of one column is a document.
 import Papa from 'papaparse'
+import type { DataFile, TableDialect } from '../corpus/data-file.js'
 import { dataError } from '../data-error.js'
-import type { DataFile, TableDialect } from '../data-file.js'
 import type { ByteStream } from './bytes.js'
 import { listOf } from './columns.js'
 import type { Rows, Row as Text } from './document.js'

@@ -1,6 +1,7 @@
 // Reads files that hold token ids instead of text, as nanoGPT, llm.c, Megatron and NumPy write them.
+
+import type { DataFile } from '../corpus/data-file.js'
 import { dataError } from '../data-error.js'
-import type { DataFile } from '../data-file.js'
 
 export const isTokenFileName = (name: string): boolean => /\.(bin|npy)$/i.test(name)
 

@@ -1,7 +1,7 @@
 // A remote file that is fetched in blocks as it is read. Blocks are kept on disk and never fetched twice.
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { DataFile } from '../data-file.js'
+import type { DataFile } from '../corpus/data-file.js'
 import { writeToCache } from './cache.js'
 
 /** The unit of downloading and caching. An interruption loses only the blocks in flight. */

@@ -1,8 +1,8 @@
 // Opens a Hugging Face dataset, whose files are fetched as they are read.
 import { join } from 'node:path'
 import type { LeftOut } from '../../protocol/ports/corpus-summary.js'
-import type { SplitRequest, Splits } from '../choose-splits.js'
-import type { DataFile } from '../data-file.js'
+import type { DataFile } from '../corpus/data-file.js'
+import type { SplitRequest, Splits } from '../splits/choose-splits.js'
 import { cachedFile } from './cached-file.js'
 import { cachedContents, contentsOf } from './contents.js'
 import type { HubEndpoint } from './endpoint.js'

@@ -3,17 +3,8 @@ import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { readdir, rm } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
+import { type DataFile, localFile } from '../corpus/data-file.js'
 import { dataError } from '../data-error.js'
-import { type DataFile, localFile } from '../data-file.js'
-import {
-  formatMarkersAmong,
-  isPeftAmong,
-  isWhole,
-  peftFiles,
-  processorFiles,
-  unsupportedFormat,
-  weightsAmong,
-} from '../model-formats.js'
 import { copyToCache, writeToCache } from './cache.js'
 import { cachedFile, readAhead } from './cached-file.js'
 import { contentsOf, type Needed } from './contents.js'
@@ -22,6 +13,15 @@ import type { Fetching, HubListener } from './hub.js'
 import { huggingFaceFolder } from './huggingface-home.js'
 import { orLastKnown } from './last-known.js'
 import type { ListedFile } from './listed-file.js'
+import {
+  formatMarkersAmong,
+  isPeftAmong,
+  isWhole,
+  peftFiles,
+  processorFiles,
+  unsupportedFormat,
+  weightsAmong,
+} from './model-formats.js'
 import { rangesOf } from './ranges.js'
 import type { Repository } from './reference.js'
 

@@ -2,7 +2,7 @@
 // revision.
 import { isMixture } from '../../protocol/swarmfile/mixture.js'
 import { dataError } from '../data-error.js'
-import { asGguf } from '../model-formats.js'
+import { asGguf } from './model-formats.js'
 
 /** A dataset or model on the hub. */
 export interface Repository {

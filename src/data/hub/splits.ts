@@ -2,13 +2,13 @@
 import { posix } from 'node:path'
 import picomatch from 'picomatch'
 import * as z from 'zod'
-import { type ChosenSplits, chooseSplits, listed, type SplitRequest } from '../choose-splits.js'
 import { dataError } from '../data-error.js'
 import { decompressedName } from '../formats/bytes.js'
 import { asOptions } from '../formats/pairs.js'
 import { isTokenFileName } from '../formats/token-files.js'
-import { isDescription, partNamedIn } from '../parts.js'
-import type { Candidate } from '../split-names.js'
+import { type ChosenSplits, chooseSplits, listed, type SplitRequest } from '../splits/choose-splits.js'
+import type { Candidate } from '../splits/split-names.js'
+import { isDescription, partNamedIn } from '../splits/split-words.js'
 
 const paths = z.union([z.string().transform((path) => [path]), z.array(z.string())])
 

@@ -1,8 +1,8 @@
 // Reads whole files of a folder by name, decompressed.
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { localFile } from '../corpus/data-file.js'
 import { dataError, unreadableError } from '../data-error.js'
-import { localFile } from '../data-file.js'
 import { decompressedName, isCompressed, openBytes } from '../formats/bytes.js'
 
 /** A file with its decompressed content. */

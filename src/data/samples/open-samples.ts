@@ -2,7 +2,7 @@
 import type { SplitInMemory } from '../../protocol/ports/trainer.js'
 import type { DataConfig } from '../../protocol/swarmfile/data-schema.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
-import { builtinName } from '../corpus.js'
+import { builtinName } from '../corpus/corpus.js'
 import { dataError } from '../data-error.js'
 import { cifar } from './cifar.js'
 import { drawnImages } from './drawn-images.js'

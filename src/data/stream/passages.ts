@@ -5,14 +5,20 @@
 
 import { type TokenArray, tokensFrom } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
-import type { CorpusSource } from '../corpus-source.js'
-import type { DataFile } from '../data-file.js'
+import type { DataFile } from '../corpus/data-file.js'
+import type { CorpusSource } from '../corpus/source.js'
 import type { DocumentStream } from '../formats/document.js'
 import type { Reading } from '../formats/documents.js'
 import { idLayoutOf, idsBetween } from '../formats/token-files.js'
-import { plainTokens } from '../special-tokens.js'
-import { breakBefore, joined, markedTokens, withoutLastNewlines, withStartMark } from '../tokenize.js'
-import { needsWide, type Tokenizer } from '../tokenizer.js'
+import { plainTokens } from '../tokenizers/special-tokens.js'
+import {
+  breakBefore,
+  joined,
+  markedTokens,
+  withoutLastNewlines,
+  withStartMark,
+} from '../tokenizers/tokenize.js'
+import { needsWide, type Tokenizer } from '../tokenizers/tokenizer.js'
 import type { ListedFile } from './file-list.js'
 import {
   documentsOfSection,

@@ -1,8 +1,8 @@
 // Reads the documents of a section of a file, with as little of the rest as its format allows.
 
 import { markedEncoding } from '../../base/node/text-encoding.js'
-import type { CorpusSource } from '../corpus-source.js'
-import type { DataFile, FileFormat } from '../data-file.js'
+import type { DataFile, FileFormat } from '../corpus/data-file.js'
+import type { CorpusSource } from '../corpus/source.js'
 import { type ByteStream, compressionOf, decompressed } from '../formats/bytes.js'
 import { formatOf, isLineBased } from '../formats/detect-format.js'
 import type { DocumentStream } from '../formats/document.js'

@@ -3,14 +3,14 @@
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { contentName } from '../../base/node/content-name.js'
-import type { SplitRequest } from '../choose-splits.js'
-import { rootOf } from '../corpus-files.js'
-import { hubDataset } from '../corpus-source.js'
+import { type DataFile, localFile } from '../corpus/data-file.js'
+import { rootOf } from '../corpus/files.js'
+import { hubDataset } from '../corpus/source.js'
 import { DownloadFailed, dataError } from '../data-error.js'
-import { type DataFile, localFile } from '../data-file.js'
 import { filesIn } from '../documents/read.js'
 import type { HubListener } from '../hub/hub.js'
 import { hubReference } from '../hub/reference.js'
+import type { SplitRequest } from '../splits/choose-splits.js'
 import type { ListedFile, ListedSource } from './file-list.js'
 
 export type OpenFile = (file: ListedFile) => Promise<DataFile>

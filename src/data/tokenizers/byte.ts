@@ -1,6 +1,7 @@
 // The tokenizer without a vocabulary of its own: each UTF-8 byte is a token.
-import { asText, knownIds, type Tokenizer } from '../tokenizer.js'
+
 import { byteLevelJson } from './byte-level.js'
+import { asText, knownIds, type Tokenizer } from './tokenizer.js'
 
 const vocabulary = 256
 

@@ -8,9 +8,9 @@ import { decodeText } from '../../base/node/text-encoding.js'
 import { type TokenArray, tokensFrom } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import { dataError } from '../data-error.js'
-import { asText, knownIds, needsWide, overrideTokenizer, type Tokenizer } from '../tokenizer.js'
 import { RankedBpe } from './ranked-bpe.js'
 import { rankedVocabulary } from './ranked-file.js'
+import { asText, knownIds, needsWide, overrideTokenizer, type Tokenizer } from './tokenizer.js'
 import { type Encode, encoderWithWordCache } from './word-cache.js'
 
 /** Names that models give to the token that ends a document, the most likely first. */

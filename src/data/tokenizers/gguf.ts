@@ -2,8 +2,8 @@
 import * as z from 'zod'
 import { memoized } from '../../base/memoized.js'
 import { dataError } from '../data-error.js'
-import type { Tokenizer } from '../tokenizer.js'
 import { mergesOtherwiseInOllama } from './tied-merges.js'
+import type { Tokenizer } from './tokenizer.js'
 
 export interface GgufTokenizer {
   /** llama.cpp's name for the way it splits a text. */

@@ -3,8 +3,8 @@
 import { BytePairEncodingCore } from 'gpt-tokenizer/BytePairEncodingCore'
 import { R50K_TOKEN_SPLIT_REGEX } from 'gpt-tokenizer/encodingParams/constants'
 import { type TokenArray, tokensFrom } from '../../base/tokens.js'
-import { asText, knownIds, needsWide, type Tokenizer } from '../tokenizer.js'
 import { byteLevelJson, type TokenBytes } from './byte-level.js'
+import { asText, knownIds, needsWide, type Tokenizer } from './tokenizer.js'
 
 export interface RankedVocabulary {
   /** By id. */

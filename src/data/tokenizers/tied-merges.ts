@@ -2,7 +2,7 @@
 // rank. Other programs merge the first, and Ollama 0.24 the one that its binary heap returns (tokenizer/bytepairencoding.go).
 import TinyQueue from 'tinyqueue'
 import { memoized } from '../../base/memoized.js'
-import type { Tokenizer } from '../tokenizer.js'
+import type { Tokenizer } from './tokenizer.js'
 
 /** Special tokens, and the ASCII words and punctuation of the patterns of Qwen and Llama 3. */
 const words = /<[|/]?\w+\|?>|[ -/:-@[-`{-~]?[a-z]+| ?(?:(?!<[|/]?\w+\|?>)[!-/:-@[-`{-~])+\n*/gi

@@ -2,9 +2,9 @@
 // may hold something else later.
 
 import { digestOfPath } from '../../base/node/path-digest.js'
-import { builtinName } from '../../data/corpus.js'
-import { placesOf } from '../../data/corpus-files.js'
-import { builtinTokenizers } from '../../data/open-tokenizer.js'
+import { builtinName } from '../../data/corpus/corpus.js'
+import { placesOf } from '../../data/corpus/files.js'
+import { builtinTokenizers } from '../../data/tokenizers/open-tokenizer.js'
 
 export class InputDigests {
   /**

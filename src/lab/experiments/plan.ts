@@ -11,11 +11,11 @@ import {
   type Values,
   warmStartValues,
 } from '../../protocol/swarmfile/sweep.js'
+import { bestOf, pointsBeyond, type Tried, valuesOf } from './best-value.js'
 import { EquivalentRuns } from './equivalent-runs.js'
 import { InputDigests } from './input-digests.js'
 import type { Measures } from './measures.js'
 import { type Run, runOf } from './run.js'
-import { bestOf, pointsBeyond, type Tried, valuesOf } from './tuning.js'
 
 /** A complete row. */
 export interface Result {

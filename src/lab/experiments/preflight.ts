@@ -1,6 +1,6 @@
 // Checks the model, data and initial parameters of every run of a sweep before the first one starts.
 import { UserError } from '../../base/user-error.js'
-import { type CorpusListener, silentListener } from '../../data/corpus-source.js'
+import { type CorpusListener, silentListener } from '../../data/corpus/source.js'
 import { checkDatasetIsChosen } from '../../peer/checkpoints/earlier-dataset.js'
 import { warmStartDigest } from '../../peer/checkpoints/warm-start.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'

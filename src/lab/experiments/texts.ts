@@ -1,6 +1,6 @@
 // Loads the text of a simulated run or, if it is private, those of its peers.
 
-import { type CorpusListener, silentListener } from '../../data/corpus-source.js'
+import { type CorpusListener, silentListener } from '../../data/corpus/source.js'
 import { dataShape } from '../../peer/dataset/dataset.js'
 import {
   type FittedText,

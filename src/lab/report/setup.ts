@@ -1,7 +1,7 @@
 // Describes what was run: models, data, devices and links, with the differences between rows.
 
 import { basename } from 'node:path'
-import { builtinName } from '../../data/corpus.js'
+import { builtinName } from '../../data/corpus/corpus.js'
 import { isHubReference } from '../../data/hub/reference.js'
 import { ownFile } from '../../peer/join/founding.js'
 import type { EventRecord } from '../../protocol/core/reports.js'

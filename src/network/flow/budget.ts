@@ -25,7 +25,7 @@ export interface Caps {
   readonly downloadBytesPerSecond: number | null
 }
 
-interface PeerState {
+interface PeerBudget {
   window: CongestionWindow
   /** Carries the probes; null until the first one has returned. */
   stream: Stream | null
@@ -40,7 +40,7 @@ const tokenBucket = (rate: number | null): TokenBucket | null =>
   rate === null ? null : new TokenBucket(rate, now())
 
 export class Budget {
-  readonly #peers = new Map<PeerId, PeerState>()
+  readonly #peers = new Map<PeerId, PeerBudget>()
   readonly #own = new WeakSet<Stream>()
   readonly #upload: TokenBucket | null
   readonly #download: TokenBucket | null
@@ -144,7 +144,7 @@ export class Budget {
     this.#peers.clear()
   }
 
-  #stateOf(peer: PeerId): PeerState {
+  #stateOf(peer: PeerId): PeerBudget {
     let state = this.#peers.get(peer)
     if (state === undefined) {
       state = {
@@ -160,13 +160,13 @@ export class Budget {
     return state
   }
 
-  #sendProbe(state: PeerState): void {
+  #sendProbe(state: PeerBudget): void {
     if (state.stream?.writeStatus !== 'writable') return
     state.window.probeSent(now())
     state.stream.send(Uint8Array.of(0))
   }
 
-  #open(peer: PeerId, state: PeerState, bytes: number): void {
+  #open(peer: PeerId, state: PeerBudget, bytes: number): void {
     state.unprobedBytes += bytes
     if (state.opening || state.unprobedBytes < PROBE_FROM_BYTES || now() < state.retryAtMs) return
     state.opening = true
@@ -188,7 +188,7 @@ export class Budget {
    * they measure. Senders wait for the first probe: the second one then finds the path empty, and measures
    * the round trip.
    */
-  async #runProbes(peer: PeerId, state: PeerState): Promise<void> {
+  async #runProbes(peer: PeerId, state: PeerBudget): Promise<void> {
     const connection = this.connectionTo(peer)
     if (connection === undefined) throw new Error('not connected')
     const stream = await connection.newStream(ECHO_PROTOCOL, { runOnLimitedConnection: true })
@@ -210,7 +210,7 @@ export class Budget {
   }
 }
 
-function wake({ waiting }: PeerState): void {
+function wake({ waiting }: PeerBudget): void {
   for (const resolve of waiting) resolve()
   waiting.clear()
 }

@@ -1,7 +1,7 @@
 // Builds the metadata of a checkpoint, which describes the model, tokenizer and origin of its parameters.
 import type { RunId, Version } from '../../base/ids.js'
 import { chatml, chatmlFor } from '../../data/chat/chatml.js'
-import type { Tokenizer } from '../../data/tokenizer.js'
+import type { Tokenizer } from '../../data/tokenizers/tokenizer.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import { portableModel } from '../../training/model/custom/load.js'
 import type { RunFigures } from '../setup.js'

@@ -3,7 +3,7 @@
 
 import { dirname } from 'node:path'
 import * as z from 'zod'
-import type { CorpusListener } from '../../data/corpus-source.js'
+import type { CorpusListener } from '../../data/corpus/source.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import { firstCursor } from '../../protocol/inner/token-stream.js'
 import { recipeChooses } from '../../protocol/recipe/choices.js'

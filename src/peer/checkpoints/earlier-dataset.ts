@@ -1,7 +1,7 @@
 // Keeps a model that has learned a user's dataset from going on with the built-in data by accident.
 
 import { UserError } from '../../base/user-error.js'
-import { builtinName } from '../../data/corpus.js'
+import { builtinName } from '../../data/corpus/corpus.js'
 import type { DataManifest } from '../../protocol/swarmfile/genesis.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { ensureLocalModel } from '../pretrained/hub-model.js'

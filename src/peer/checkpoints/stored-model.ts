@@ -1,7 +1,7 @@
 // Opens a decoder wherever it is stored: in a checkpoint, or in a folder of transformers or PEFT.
 import { stat } from 'node:fs/promises'
 import { UserError } from '../../base/user-error.js'
-import { withSpecialTokens } from '../../data/special-tokens.js'
+import { withSpecialTokens } from '../../data/tokenizers/special-tokens.js'
 import type { FrozenBase } from '../../protocol/swarmfile/base-model.js'
 import type { LazyTensor } from '../../protocol/vectors/layout.js'
 import { merged } from '../../training/model/adapters/lora.js'

@@ -1,7 +1,7 @@
 // Checks that the model from which a run starts has the run's sizes, tokenizer and adapter settings.
 import { UserError } from '../../base/user-error.js'
-import { isBuiltinTokenizer } from '../../data/open-tokenizer.js'
-import type { Tokenizer } from '../../data/tokenizer.js'
+import { isBuiltinTokenizer } from '../../data/tokenizers/open-tokenizer.js'
+import type { Tokenizer } from '../../data/tokenizers/tokenizer.js'
 import type { AdapterConfig } from '../../protocol/swarmfile/adapter-schema.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
 import { genesisDifference } from '../../protocol/swarmfile/genesis.js'

@@ -1,6 +1,6 @@
 // Tells classification tasks and datasets of facts from other conversations, by how often their answers recur.
 import type { TokenArray } from '../../base/tokens.js'
-import type { Tokenizer } from '../../data/tokenizer.js'
+import type { Tokenizer } from '../../data/tokenizers/tokenizer.js'
 import { answerSpans } from '../../protocol/inner/exact-match.js'
 import type { FactKind } from '../../protocol/recipe/fitting.js'
 

@@ -1,6 +1,6 @@
 // Reports a peer's progress in preparing its corpus about once a second, so that it does not appear to hang.
 
-import type { CorpusListener } from '../../data/corpus-source.js'
+import type { CorpusListener } from '../../data/corpus/source.js'
 import type { Report } from '../../protocol/core/reports.js'
 import { waitNotice } from '../notices.js'
 import type { Reporter } from '../reporter.js'

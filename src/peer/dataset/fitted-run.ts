@@ -2,7 +2,7 @@
 
 import { openTokens } from '../../base/node/token-file.js'
 import { UserError } from '../../base/user-error.js'
-import type { CorpusListener } from '../../data/corpus-source.js'
+import type { CorpusListener } from '../../data/corpus/source.js'
 import { dataError } from '../../data/data-error.js'
 import { shardAt } from '../../protocol/inner/batches.js'
 import { sequencesIn } from '../../protocol/inner/conversations.js'

@@ -1,7 +1,7 @@
 // Refuses to begin on a dataset to which the options for reading it do not apply.
 
-import { builtinName } from '../../data/corpus.js'
-import type { CorpusListener } from '../../data/corpus-source.js'
+import { builtinName } from '../../data/corpus/corpus.js'
+import type { CorpusListener } from '../../data/corpus/source.js'
 import { layoutKeys } from '../../protocol/swarmfile/data-layout.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { isOfLanguage } from '../../training/model/config.js'

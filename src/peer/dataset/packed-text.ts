@@ -3,7 +3,7 @@
 import { openTokens } from '../../base/node/token-file.js'
 import { isStart, type TokenArray } from '../../base/tokens.js'
 import { dataError } from '../../data/data-error.js'
-import { joined } from '../../data/tokenize.js'
+import { joined } from '../../data/tokenizers/tokenize.js'
 import { sequencesIn } from '../../protocol/inner/conversations.js'
 import { type Fit, fitRows } from '../../protocol/inner/row-size.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'

@@ -13,9 +13,9 @@ import {
   withDefault,
   withVariables,
 } from '../../data/chat/template-settings.js'
-import type { CorpusListener } from '../../data/corpus-source.js'
-import { addedTokensOf, endsOf, singleToken } from '../../data/special-tokens.js'
-import type { Tokenizer } from '../../data/tokenizer.js'
+import type { CorpusListener } from '../../data/corpus/source.js'
+import { addedTokensOf, endsOf, singleToken } from '../../data/tokenizers/special-tokens.js'
+import type { Tokenizer } from '../../data/tokenizers/tokenizer.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'

@@ -2,8 +2,8 @@
 
 import { createHmac } from 'node:crypto'
 import { UserError } from '../../base/user-error.js'
-import { builtinName } from '../../data/corpus.js'
-import type { CorpusListener } from '../../data/corpus-source.js'
+import { builtinName } from '../../data/corpus/corpus.js'
+import type { CorpusListener } from '../../data/corpus/source.js'
 import { dataError } from '../../data/data-error.js'
 import { defaultSiteSteps, type SiteDataset } from '../../protocol/outer/site-shares.js'
 import { isFineTune } from '../../protocol/recipe/choices.js'

@@ -14,12 +14,12 @@ import {
   tensorDifference,
   tensorsSchema,
 } from '../../training/model/external.js'
-import { checkCapacity } from '../capacity.js'
 import { baseModelIn } from '../checkpoints/origin.js'
 import { corpusReports } from '../dataset/corpus-reports.js'
 import { bytesNamed, type CorpusFetch, fetchFromMembers } from '../dataset/fetched-corpus.js'
 import { withNotices } from '../notices.js'
 import type { PeerOptions } from '../options/peer-options.js'
+import { checkCapacity } from '../preflight/capacity.js'
 import { ensureLocalModel, publicAddress } from '../pretrained/hub-model.js'
 import { isPretrained } from '../pretrained/pretrained.js'
 import type { Reporter } from '../reporter.js'

@@ -1,8 +1,8 @@
 // Gets the text of a run that exists already onto this machine, unless it is the peer's own.
 
 import { UserError } from '../../base/user-error.js'
-import { builtinName } from '../../data/corpus.js'
-import { isLocalCorpus } from '../../data/corpus-check.js'
+import { isLocalCorpus } from '../../data/corpus/check.js'
+import { builtinName } from '../../data/corpus/corpus.js'
 import { formatReference, hubReference, withoutRevision } from '../../data/hub/reference.js'
 import { layoutArguments, layoutKeys, layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'

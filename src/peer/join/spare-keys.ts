@@ -8,7 +8,7 @@ import { mkdir, readdir, rename, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { PeerId } from '../../base/ids.js'
 import type { PeerOptions } from '../options/peer-options.js'
-import type { PeerDisk } from '../peer-disk.js'
+import type { PeerDisk } from '../state/peer-disk.js'
 import { spareKeysBeside } from '../store/run-paths.js'
 
 /** Where spare keys are kept; null if a new key would do as well. A machine that stays keeps its folder anyway. */

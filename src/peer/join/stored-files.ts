@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { UserError } from '../../base/user-error.js'
 import { isHubReference } from '../../data/hub/reference.js'
-import { isBuiltinTokenizer } from '../../data/open-tokenizer.js'
+import { isBuiltinTokenizer } from '../../data/tokenizers/open-tokenizer.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { contentOfModule } from '../../training/model/custom/load.js'

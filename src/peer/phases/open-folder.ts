@@ -11,9 +11,9 @@ import type { Revocations } from '../join/revocations.js'
 import { takeSpareKey } from '../join/spare-keys.js'
 import { openRevocations } from '../join/stored-revocations.js'
 import type { PeerOptions } from '../options/peer-options.js'
-import { PeerDisk } from '../peer-disk.js'
 import { Reporter } from '../reporter.js'
-import { awakeSwitch } from '../stay-awake.js'
+import { PeerDisk } from '../state/peer-disk.js'
+import { awakeSwitch } from './stay-awake.js'
 
 /** Functions that close what the phases have opened. They are called in reverse order when the peer ends. */
 export type Cleanups = (() => Promise<void> | void)[]

@@ -2,11 +2,11 @@
 
 import { lacksNewestModel } from '../../protocol/core/following/newest.js'
 import { LoopTrainer } from '../../training/external/loop-trainer.js'
-import { timeIsUp, unlessStopped } from '../alarm.js'
 import { withNotices } from '../notices.js'
+import { timeIsUp, unlessStopped } from '../options/alarm.js'
 import { allStop, loopEnded, type PeerOutcome } from '../options/peer-options.js'
-import { outcomeOf } from '../outcome.js'
 import { reasonOf } from '../runtime/reason.js'
+import { outcomeOf } from './outcome.js'
 import type { RunningPeer } from './start-core.js'
 
 /** Runs until the run ends or the peer is asked to stop. @throws UserError if this peer cannot continue */

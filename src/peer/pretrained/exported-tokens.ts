@@ -1,9 +1,9 @@
 // The special tokens of an exported model, and what other programs will do differently with its tokens.
 
 import { templateOf } from '../../data/chat/template.js'
-import { singleToken } from '../../data/special-tokens.js'
-import type { Tokenizer } from '../../data/tokenizer.js'
 import { splitsLikeQwen } from '../../data/tokenizers/gguf.js'
+import { singleToken } from '../../data/tokenizers/special-tokens.js'
+import type { Tokenizer } from '../../data/tokenizers/tokenizer.js'
 import type { BaseModel } from '../../protocol/swarmfile/base-model.js'
 import type { ChatFacts, SpecialTokens } from '../../protocol/swarmfile/data-schema.js'
 import { familyOf } from '../../training/model/families/families.js'

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { UserError } from '../../base/user-error.js'
-import { silentListener } from '../../data/corpus-source.js'
+import { silentListener } from '../../data/corpus/source.js'
 import type { HubListener } from '../../data/hub/hub.js'
 import { hubModel, isHubReference } from '../../data/hub/reference.js'
 import { refuseUnsupportedModel } from './unsupported-model.js'

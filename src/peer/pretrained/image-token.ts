@@ -3,8 +3,8 @@
 import { dirname } from 'node:path'
 import { contentName } from '../../base/node/content-name.js'
 import { skeinCache } from '../../base/node/user-cache.js'
-import { openTokenizer } from '../../data/open-tokenizer.js'
-import type { Tokenizer } from '../../data/tokenizer.js'
+import { openTokenizer } from '../../data/tokenizers/open-tokenizer.js'
+import type { Tokenizer } from '../../data/tokenizers/tokenizer.js'
 import { writeFileAtomically } from '../store/atomic.js'
 import { ensureFolder } from '../store/versioned-files.js'
 

@@ -2,8 +2,8 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
-import { idsOf } from '../../data/same-tokens.js'
-import type { Tokenizer } from '../../data/tokenizer.js'
+import { idsOf } from '../../data/tokenizers/same-tokens.js'
+import type { Tokenizer } from '../../data/tokenizers/tokenizer.js'
 import { MAX_END_TOKENS, type SpecialTokens } from '../../protocol/swarmfile/data-schema.js'
 
 /** A special token, either as text or along with rules for matching it. */

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, type Stats, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { UserError } from '../../base/user-error.js'
-import { type DataFile, localFile } from '../../data/data-file.js'
+import { type DataFile, localFile } from '../../data/corpus/data-file.js'
 import {
   asGguf,
   isPeftAmong,
@@ -11,7 +11,7 @@ import {
   type Refusal,
   unsupportedFormat,
   weightsAmong,
-} from '../../data/model-formats.js'
+} from '../../data/hub/model-formats.js'
 import { runPaths } from '../store/run-paths.js'
 
 /** Leaves everything that it does not recognise to whoever reads the model. @throws UserError */

@@ -4,7 +4,7 @@ import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
 import { compareStages, type Genesis, originOf, parseGenesis } from '../../protocol/swarmfile/genesis.js'
-import type { Inbox } from '../inbox.js'
+import type { Inbox } from '../phases/inbox.js'
 import { isSignedByFounder } from './succession.js'
 
 /** How soon to ask a peer again that has not entered its run yet. */

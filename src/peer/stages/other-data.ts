@@ -1,6 +1,6 @@
 // Finds out whether a dataset gives a stored run other tokens, and fits the run's next stage to them.
 
-import type { CorpusListener } from '../../data/corpus-source.js'
+import type { CorpusListener } from '../../data/corpus/source.js'
 import type { DataConfig } from '../../protocol/swarmfile/data-schema.js'
 import { isLoop } from '../../protocol/swarmfile/external.js'
 import { valuesBefore, withValues } from '../../protocol/swarmfile/fitted.js'

@@ -6,7 +6,7 @@ import { currentEpochPlan, currentStopRule, timeLimitOf } from '../../protocol/c
 import { type LedgerState, presentMembers, presentWorkers } from '../../protocol/core/ledger/ledger.js'
 import type { EndForecast } from '../../protocol/core/reports.js'
 import type { PeerSetup, PeerState } from '../../protocol/core/state.js'
-import { teammatesIn } from '../../protocol/core/teams/grouping.js'
+import { teammatesIn } from '../../protocol/core/teams/leader/grouping.js'
 import { stepsOfEpochs } from '../../protocol/recipe/epochs.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 

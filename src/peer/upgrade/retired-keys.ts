@@ -3,7 +3,7 @@
 import { parseDocument } from 'yaml'
 import { SwarmDocument } from '../../protocol/swarmfile/document.js'
 import { group } from '../../protocol/swarmfile/unvalidated.js'
-import { openSwarmFile } from '../swarm-source.js'
+import { openSwarmFile } from '../options/swarm-source.js'
 
 /** @throws UserError like `openSwarmFile` */
 export function openStoredSwarmFile(path: string): SwarmDocument {

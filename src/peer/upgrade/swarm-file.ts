@@ -6,9 +6,9 @@ import type { PeerId } from '../../base/ids.js'
 import { sets } from '../../protocol/swarmfile/assignments.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
+import { readSwarmText } from '../options/swarm-source.js'
 import { readStatus } from '../status/last-status.js'
 import { peerPaths } from '../store/run-paths.js'
-import { readSwarmText } from '../swarm-source.js'
 
 interface StoredRun {
   readonly folder: string

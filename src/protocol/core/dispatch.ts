@@ -26,7 +26,7 @@ import type { LeaderMessage, MemberMessage, Message } from './messages.js'
 import { acceptTeamHead } from './sites/parts.js'
 import { onSitesTable } from './sites/table.js'
 import { change, changeWorker, emit, type StepContext } from './step-context.js'
-import { onPartReady } from './teams/heading.js'
+import { onPartReady } from './teams/head.js'
 import { onRemoteValidation } from './validation/collecting.js'
 
 export function onMessage(ctx: StepContext, from: PeerId, message: Message): void {

@@ -70,7 +70,7 @@ import { onProbed } from './leading/watching.js'
 import { revocationsIn } from './ledger/tickets.js'
 import type { PeerSetup, PeerState } from './state.js'
 import { change, changeWorker, emit, report, type StepContext, sendToLeader } from './step-context.js'
-import { onAggregated } from './teams/heading.js'
+import { onAggregated } from './teams/head.js'
 import { onValidated, onValidationFailed, reportLatestLoss, validateIfDue } from './validation/measuring.js'
 
 export function createPeer(setup: PeerSetup): PeerState {

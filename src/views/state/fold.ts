@@ -7,7 +7,7 @@ import type { StopConfig } from '../../protocol/swarmfile/stop-schema.js'
 import { withAnswers } from './answers.js'
 import { neverTrainedOf } from './held-out.js'
 import { withPoint } from './loss-curve.js'
-import { changeOfPeer, isPresent, type PeerState } from './peer-state.js'
+import { changeOfPeer, isPresent, type PeerView } from './peer-view.js'
 import { peerOf, type SwarmState } from './swarm-state.js'
 import { hasVersion, withVersion } from './version-ranges.js'
 
@@ -234,7 +234,7 @@ function withLeader(state: SwarmState, record: RecordOf<'leader'>): SwarmState {
 }
 
 /** Of a peer on another machine, only the leader tells that it has ended and what it sent. */
-function afterEnd(peer: PeerState, { sentBy }: RecordOf<'run-finished'>): PeerState {
+function afterEnd(peer: PeerView, { sentBy }: RecordOf<'run-finished'>): PeerView {
   const sentInAll = Object.hasOwn(sentBy, peer.name) ? sentBy[peer.name] : null
   if (peer.isHere || (sentInAll === null && !isPresent(peer))) return peer
   return {
@@ -262,7 +262,7 @@ function withFollowed(state: SwarmState, record: RecordOf<'following'>): SwarmSt
 }
 
 /** If the peer led, there is no leader until a new one is reported. */
-function withAway(state: SwarmState, name: string, change: Partial<PeerState>): SwarmState {
+function withAway(state: SwarmState, name: string, change: Partial<PeerView>): SwarmState {
   const after = withPeer(state, peerOf(state, name), { ...change, speed: null, heardMs: null })
   return withoutLeader(after, name)
 }
@@ -277,13 +277,13 @@ export function beforeResuming(state: SwarmState): SwarmState {
   return { ...away, startedMs: null, nowMs: null, times: null, hasBegun: false, finished: null }
 }
 
-function withPeer(state: SwarmState, peer: PeerState, change: Partial<PeerState>): SwarmState {
+function withPeer(state: SwarmState, peer: PeerView, change: Partial<PeerView>): SwarmState {
   const before = change.phase === undefined ? peer : { ...peer, news: null, preparing: null }
   return { ...state, peers: withNamed(state.peers, placed({ ...before, ...change }, state.byCluster)) }
 }
 
 /** A machine that did not lead when a peer joined has no record of that. */
-function placed(peer: PeerState, rows: readonly ClusterRow[]): PeerState {
+function placed(peer: PeerView, rows: readonly ClusterRow[]): PeerView {
   const row = peer.cluster === null && rows.find(({ machines }) => machines.includes(peer.name))
   if (!row) return peer
   const phase = peer.phase === 'unseen' ? 'joined' : peer.phase
@@ -291,7 +291,7 @@ function placed(peer: PeerState, rows: readonly ClusterRow[]): PeerState {
 }
 
 /** Replaces the one with the same name, or appends a new one. */
-function withNamed(all: readonly PeerState[], one: PeerState): readonly PeerState[] {
+function withNamed(all: readonly PeerView[], one: PeerView): readonly PeerView[] {
   const at = all.findIndex(({ name }) => name === one.name)
   return at < 0 ? [...all, one] : all.with(at, one)
 }

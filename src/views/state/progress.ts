@@ -1,7 +1,7 @@
 // The progress of a run towards its stop rule, and what it is waiting for before it begins.
 
 import { epochCount, epochsAfter } from '../../protocol/recipe/epochs.js'
-import type { PeerState } from './peer-state.js'
+import type { PeerView } from './peer-view.js'
 import type { SwarmState } from './swarm-state.js'
 
 /** Progress towards a stop rule; `share` is null if the progress is not linear. */
@@ -46,7 +46,7 @@ export function remainingMs({ times, nowMs }: SwarmState): number | null {
 }
 
 /** A peer that is preparing its text. */
-export type PreparingPeer = PeerState & { readonly preparing: NonNullable<PeerState['preparing']> }
+export type PreparingPeer = PeerView & { readonly preparing: NonNullable<PeerView['preparing']> }
 
 /** The slowest of the peers that a run is waiting for before it begins. */
 export function longestPreparing({ hasBegun, peers }: SwarmState): PreparingPeer | null {

@@ -8,7 +8,7 @@ import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { type Answers, noAnswers } from './answers.js'
 import type { NeverTrained } from './held-out.js'
 import type { LossPoint } from './loss-curve.js'
-import { type PeerState, unseenPeer } from './peer-state.js'
+import { type PeerView, unseenPeer } from './peer-view.js'
 import type { VersionRanges } from './version-ranges.js'
 
 /** Instants in ms since 1970. */
@@ -37,7 +37,7 @@ export interface SwarmState {
   readonly startedMs: number | null
   readonly nowMs: number | null
   /** In the order in which they appeared. */
-  readonly peers: readonly PeerState[]
+  readonly peers: readonly PeerView[]
   readonly byCluster: readonly ClusterRow[]
   readonly version: number
   /** Local steps in applied contributions of all workers. */
@@ -129,7 +129,7 @@ export function unseenSwarm(
   }
 }
 
-export const peerOf = ({ peers }: SwarmState, name: string): PeerState =>
+export const peerOf = ({ peers }: SwarmState, name: string): PeerView =>
   peers.find((peer) => peer.name === name) ?? unseenPeer(name)
 
 /** Whether the contributions of all machines are known here. A worker in a crowd knows only its own. */

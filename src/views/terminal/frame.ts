@@ -22,7 +22,7 @@ import { bytesIfKnown, intervalText } from '../format/numbers.js'
 import { preparation } from '../format/preparation.js'
 import { recipeText } from '../format/recipe-text.js'
 import { awaitedText } from '../format/sites-text.js'
-import { activityOf, type PeerState } from '../state/peer-state.js'
+import { activityOf, type PeerView } from '../state/peer-view.js'
 import { longestPreparing, type PreparingPeer, progressOf } from '../state/progress.js'
 import type { SwarmState } from '../state/swarm-state.js'
 import { lossChart } from './chart.js'
@@ -169,7 +169,7 @@ const apartLines = ({ peers }: SwarmState): string[] => [
   ),
 ]
 
-const peerColumns = (leader: string | null): readonly Column<PeerState>[] => [
+const peerColumns = (leader: string | null): readonly Column<PeerView>[] => [
   { title: 'peer', align: 'left', spare: 0, text: (peer) => cut(clean(peer.name), 14) },
   { title: 'cluster', align: 'left', spare: 3, text: (peer) => cut(clean(peer.cluster ?? ''), 12) },
   { title: 'role', align: 'left', spare: 1, text: (peer) => role(peer, leader) },
@@ -193,14 +193,14 @@ const peerColumns = (leader: string | null): readonly Column<PeerState>[] => [
   { title: 'received', align: 'right', spare: 5, text: (peer) => bytesIfKnown(peer.bytesReceived) },
 ]
 
-function role({ name, replica }: PeerState, leader: string | null): string {
+function role({ name, replica }: PeerView, leader: string | null): string {
   if (name === leader) return 'leader'
   return replica ? 'replica' : 'worker'
 }
 
 function peerTable({ peers, leader }: SwarmState, columns: number, colors: Colors): string[] {
   const [header, ...lines] = tableLines(peers, peerColumns(leader), columns)
-  const colored = (line: string, peer: PeerState): string => {
+  const colored = (line: string, peer: PeerView): string => {
     if (['left', 'absent', 'killed', 'gone'].includes(activityOf(peer))) return colors.dim(line)
     return peer.name === leader ? colors.bold(line) : line
   }

@@ -19,7 +19,7 @@ import {
 import { bytesIfKnown, countsText } from '../format/numbers.js'
 import { type Compared, compared, driftExample } from '../state/answers.js'
 import { isUnvalidated } from '../state/held-out.js'
-import { activityOf, type PeerState, totalBytes } from '../state/peer-state.js'
+import { activityOf, type PeerView, totalBytes } from '../state/peer-view.js'
 import type { SwarmState } from '../state/swarm-state.js'
 import { knowsRounds } from '../state/swarm-state.js'
 import type { Colors } from './screen.js'
@@ -194,7 +194,7 @@ function leaderFacts({ led, faults }: SwarmState): string[][] {
   ]
 }
 
-const total = (state: SwarmState, of: (peer: PeerState) => number): number =>
+const total = (state: SwarmState, of: (peer: PeerView) => number): number =>
   state.peers.reduce((sum, peer) => sum + of(peer), 0)
 const ratio = (part: number, whole: number): number | null => (whole === 0 ? null : part / whole)
 
@@ -226,7 +226,7 @@ function merged(parts: readonly Readonly<Record<string, number>>[]): Record<stri
   return sums
 }
 
-interface PeerRow extends PeerState {
+interface PeerRow extends PeerView {
   /** Null if none of its contributions is known to be applied. */
   readonly meanStaleness: number | null
   readonly utilisation: number | null

@@ -1,6 +1,6 @@
 // The current state of a run as Prometheus metrics; for names see https://prometheus.io/docs/practices/naming
 import { Counter, collectDefaultMetrics, Gauge, Registry } from 'prom-client'
-import { type PeerState, takesPart } from '../state/peer-state.js'
+import { type PeerView, takesPart } from '../state/peer-view.js'
 import type { SwarmState } from '../state/swarm-state.js'
 
 export interface Metrics {
@@ -40,11 +40,7 @@ export function metricsOf(state: () => SwarmState): Metrics {
     ({ validation }) => validation.at(-1)?.loss,
   )
 
-  const ofPeers = (
-    name: string,
-    help: string,
-    value: (peer: PeerState, state: SwarmState) => number | null,
-  ) =>
+  const ofPeers = (name: string, help: string, value: (peer: PeerView, state: SwarmState) => number | null) =>
     new Gauge({
       name,
       help,
@@ -72,7 +68,7 @@ export function metricsOf(state: () => SwarmState): Metrics {
     name: string,
     help: string,
     label: 'purpose' | null,
-    amounts: (peer: PeerState) => Readonly<Record<string, number>>,
+    amounts: (peer: PeerView) => Readonly<Record<string, number>>,
   ) =>
     new Counter({
       name,

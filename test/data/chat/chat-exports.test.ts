@@ -1,7 +1,7 @@
 // Exports of assistants are read as conversations; those of messengers are recognised.
 import assert from 'node:assert/strict'
 import { UserError } from '../../../src/base/user-error.js'
-import { CorpusStats } from '../../../src/data/corpus-stats.js'
+import { CorpusStats } from '../../../src/data/corpus/stats.js'
 import { accountOf, markedIn } from './marked.js'
 
 const said = (role: string, text: unknown, more: object = {}) => ({

@@ -8,10 +8,10 @@ import { chatml } from '../../../src/data/chat/chatml.js'
 import type { Message } from '../../../src/data/chat/conversation.js'
 import { spansOf, withMarks } from '../../../src/data/chat/loss-mask.js'
 import { ChatTemplate } from '../../../src/data/chat/template.js'
-import { openCorpus } from '../../../src/data/corpus.js'
-import { splitCorpus } from '../../../src/data/split.js'
-import { fullRange, inMemory, tokensOf } from '../../../src/data/tokenize.js'
+import { openCorpus } from '../../../src/data/corpus/corpus.js'
+import { splitCorpus } from '../../../src/data/splits/split.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
+import { fullRange, inMemory, tokensOf } from '../../../src/data/tokenizers/tokenize.js'
 import { parquetOf, withFiles } from '../files.js'
 
 /** What of a corpus is learned, and all that is read, with the answers in brackets. */

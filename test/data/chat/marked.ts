@@ -1,8 +1,8 @@
 // Shows which parts of the documents in a file are learned.
 import { join } from 'node:path'
 import { spansOf } from '../../../src/data/chat/loss-mask.js'
-import { CorpusStats } from '../../../src/data/corpus-stats.js'
-import { localFile } from '../../../src/data/data-file.js'
+import { localFile } from '../../../src/data/corpus/data-file.js'
+import { CorpusStats } from '../../../src/data/corpus/stats.js'
 import { usualColumn } from '../../../src/data/formats/columns.js'
 import { documentsOf, type Reading } from '../../../src/data/formats/documents.js'
 import { leftOutLines } from '../../../src/views/terminal/corpus-text.js'

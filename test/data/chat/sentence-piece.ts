@@ -1,6 +1,7 @@
 // Tiny tokenizers that treat whitespace in the ways of four families.
-import type { Tokenizer } from '../../../src/data/tokenizer.js'
+
 import { tokenizerIn } from '../../../src/data/tokenizers/file.js'
+import type { Tokenizer } from '../../../src/data/tokenizers/tokenizer.js'
 
 export function sentencePiece(style: 'phi' | 'llama' | 'mistral' | 'gemma'): Tokenizer {
   const added = ['<unk>', '<s>', '<|endoftext|>', '</s>', '<m>', ...(style === 'gemma' ? ['\n', '\n\n'] : [])]

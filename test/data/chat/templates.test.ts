@@ -6,7 +6,7 @@ import { UserError } from '../../../src/base/user-error.js'
 import { chatml } from '../../../src/data/chat/chatml.js'
 import { render } from '../../../src/data/chat/jinja/sandbox.js'
 import { ChatTemplate } from '../../../src/data/chat/template.js'
-import { CorpusStats } from '../../../src/data/corpus-stats.js'
+import { CorpusStats } from '../../../src/data/corpus/stats.js'
 import { assistant, jsonLines, markedIn, user } from './marked.js'
 
 const messages = [

@@ -1,6 +1,6 @@
 // Tool calls and reasoning in their usual spellings, and templates that do or do not write them.
 import assert from 'node:assert/strict'
-import { CorpusStats } from '../../../src/data/corpus-stats.js'
+import { CorpusStats } from '../../../src/data/corpus/stats.js'
 import { gpt2 } from '../../../src/data/tokenizers/gpt2.js'
 import { accountOf, assistant, jsonLines, markedIn, turns, user } from './marked.js'
 

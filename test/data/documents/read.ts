@@ -1,6 +1,6 @@
 // Reads one document as a corpus.
 import { join } from 'node:path'
-import { openCorpus } from '../../../src/data/corpus.js'
+import { openCorpus } from '../../../src/data/corpus/corpus.js'
 import { wholeText, withFiles } from '../files.js'
 
 export async function read(name: string, content: string | Buffer) {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { UserError } from '../../../src/base/user-error.js'
 import type { Fields } from '../../../src/data/chat/conversation.js'
-import { CorpusStats } from '../../../src/data/corpus-stats.js'
+import { CorpusStats } from '../../../src/data/corpus/stats.js'
 import { likelyPair } from '../../../src/data/formats/pairs.js'
 import { accountOf, assistant, jsonLines, markedIn, user } from '../chat/marked.js'
 import { assertRead, by, classes, type Files, saved } from './saved-rows.js'

@@ -1,7 +1,7 @@
 // What is dropped from a text as noise, and what only looks like it.
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
-import { CorpusStats } from '../../../src/data/corpus-stats.js'
+import { CorpusStats } from '../../../src/data/corpus/stats.js'
 import { streamWithoutNoise, withoutNoise } from '../../../src/data/formats/noise.js'
 import { accountOf, jsonLines } from '../chat/marked.js'
 import { base64Of, wrapped } from '../documents/written.js'

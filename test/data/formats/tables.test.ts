@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { openCorpus } from '../../../src/data/corpus.js'
+import { openCorpus } from '../../../src/data/corpus/corpus.js'
 import { withFiles } from '../files.js'
 import { refusalOf, textOf } from '../reading.js'
 

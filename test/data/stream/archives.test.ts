@@ -1,7 +1,7 @@
 // The files of archives and the sheets of workbooks are streamed like any others.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { localFile } from '../../../src/data/data-file.js'
+import { localFile } from '../../../src/data/corpus/data-file.js'
 import { filesIn } from '../../../src/data/documents/read.js'
 import { isCopyOf } from '../../../src/data/stream/source-files.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'

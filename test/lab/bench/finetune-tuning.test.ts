@@ -7,7 +7,7 @@ import {
   countRightAnswers,
   writeGeneralQuestions,
 } from '../../../src/lab/bench/finetune/general-questions.js'
-import { type Score, type Settings, tune } from '../../../src/lab/bench/finetune/tuning.js'
+import { type Score, type Settings, tune } from '../../../src/lab/bench/finetune/rival-search.js'
 
 describe('The tuning of a rival', () => {
   async function search(target: Score, scoreOf: (settings: Settings) => Score) {

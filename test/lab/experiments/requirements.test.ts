@@ -1,7 +1,7 @@
 // The memory that `skein plan` predicts.
 import assert from 'node:assert/strict'
 import { memoryOf } from '../../../src/lab/experiments/requirements.js'
-import { readSwarmFile } from '../../../src/peer/swarm-source.js'
+import { readSwarmFile } from '../../../src/peer/options/swarm-source.js'
 import { adapterSchema } from '../../../src/protocol/swarmfile/adapter-schema.js'
 import { architectureOf } from '../../../src/training/model/kinds.js'
 

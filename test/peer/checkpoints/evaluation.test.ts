@@ -1,8 +1,8 @@
 // Samples that are generated during training, as often as their time budget allows.
 
 import assert from 'node:assert/strict'
-import { withSpecialTokens } from '../../../src/data/special-tokens.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
+import { withSpecialTokens } from '../../../src/data/tokenizers/special-tokens.js'
 import { Evaluation } from '../../../src/peer/checkpoints/evaluation.js'
 import type { Question } from '../../../src/peer/checkpoints/questions.js'
 import type { Dataset } from '../../../src/peer/dataset/dataset.js'

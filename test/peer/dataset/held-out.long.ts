@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { silentListener } from '../../../src/data/corpus-source.js'
+import { silentListener } from '../../../src/data/corpus/source.js'
 import { writeReport } from '../../../src/lab/report/report.js'
 import { loadDataset } from '../../../src/peer/dataset/dataset.js'
 import type { CorpusSummary } from '../../../src/protocol/ports/corpus-summary.js'

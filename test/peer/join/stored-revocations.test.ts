@@ -7,7 +7,7 @@ import { peerId } from '../../../src/base/ids.js'
 import { revokeBetweenRuns } from '../../../src/peer/group/founder-files.js'
 import { Contacts } from '../../../src/peer/join/contacts.js'
 import { openRevocations } from '../../../src/peer/join/stored-revocations.js'
-import { PeerDisk } from '../../../src/peer/peer-disk.js'
+import { PeerDisk } from '../../../src/peer/state/peer-disk.js'
 
 const [one, other] = ['A', 'B'].map((letter) => peerId(letter.repeat(52)))
 

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { mock } from 'node:test'
 import { peerId } from '../../../src/base/ids.js'
-import { alarmAt } from '../../../src/peer/alarm.js'
 import {
   answerHello,
   comparableRun,
@@ -10,7 +9,8 @@ import {
   foundRun,
   withStopRule,
 } from '../../../src/peer/join/founding.js'
-import { stopRules } from '../../../src/peer/stop-rules.js'
+import { alarmAt } from '../../../src/peer/options/alarm.js'
+import { stopRules } from '../../../src/peer/options/stop-rules.js'
 import { Nest, tinySwarm } from '../peers.js'
 
 describe('A run founded with --for', () => {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
 import { warmStartAssignments } from '../../../src/cli/options/warm-start-options.js'
-import { openSwarmFile, readSwarmFile } from '../../../src/peer/swarm-source.js'
+import { openSwarmFile, readSwarmFile } from '../../../src/peer/options/swarm-source.js'
 import type { FeatureId } from '../../../src/protocol/swarmfile/features.js'
 import type { SwarmFile } from '../../../src/protocol/swarmfile/schema.js'
 import { assistant, jsonLines, user } from '../../data/chat/marked.js'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, renameSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { silentListener } from '../../../src/data/corpus-source.js'
+import { silentListener } from '../../../src/data/corpus/source.js'
 import { cacheFrozenBase } from '../../../src/peer/checkpoints/frozen-base.js'
 import { openStoredModel } from '../../../src/peer/checkpoints/stored-model.js'
 import { cachedBase } from '../../../src/peer/pretrained/base-file.js'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { silentListener } from '../../../src/data/corpus-source.js'
+import { silentListener } from '../../../src/data/corpus/source.js'
 import { loadGenesis } from '../../../src/peer/join/founding.js'
 import { handOver } from '../../../src/peer/stages/handover.js'
 import { changeOfData } from '../../../src/peer/stages/other-data.js'

@@ -304,7 +304,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a team in a federated run is a site, not a cluster',
     seed: 1_000_012,
-    file: 'teams/grouping.js',
+    file: 'teams/leader/grouping.js',
     code: 'return siteOf(member)',
     instead: 'return member.cluster',
   },
@@ -325,14 +325,14 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'an average with a settled round is refused',
     seed: 1000160,
-    file: 'teams/judging.js',
+    file: 'teams/leader/judging.js',
     code: 'ledger.open.get(part.assignment)',
     instead: 'ledger.open.get(part.assignment) ?? own.round',
   },
   {
     rule: "a member's own speed does not decide how long it waits for its head's announcement",
     seed: 20_819_001_692,
-    file: 'teams/teamwork.js',
+    file: 'teams/member.js',
     code: 'round.headWaitMs ?? Infinity',
     instead: 'Infinity',
     reported: /^no version has followed/,

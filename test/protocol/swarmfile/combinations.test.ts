@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { keysOf } from '../../../src/base/records.js'
 import { scenarioOf } from '../../../src/lab/simulator/storms/scenario.js'
-import { readSwarmFile } from '../../../src/peer/swarm-source.js'
+import { readSwarmFile } from '../../../src/peer/options/swarm-source.js'
 import { isSet, notices, refusals } from '../../../src/protocol/swarmfile/combinations.js'
 import { SwarmDocument } from '../../../src/protocol/swarmfile/document.js'
 import { type FeatureId, features } from '../../../src/protocol/swarmfile/features.js'

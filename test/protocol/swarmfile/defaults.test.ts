@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
 import { packageRoot } from '../../../src/base/node/package-root.js'
-import { openSwarmFile, readSwarmFile } from '../../../src/peer/swarm-source.js'
+import { openSwarmFile, readSwarmFile } from '../../../src/peer/options/swarm-source.js'
 import { fitToWorkers } from '../../../src/protocol/recipe/fitting.js'
 import { parseSwarmFile } from '../../../src/protocol/swarmfile/parse.js'
 import { group } from '../../../src/protocol/swarmfile/unvalidated.js'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { openTokenizer } from '../../../src/data/open-tokenizer.js'
+import { openTokenizer } from '../../../src/data/tokenizers/open-tokenizer.js'
 import { describeModel, tokenizerSetting } from '../../../src/peer/checkpoints/trained-model.js'
 import { innerRate } from '../../../src/protocol/recipe/plan.js'
 import { modelSchema } from '../../../src/protocol/swarmfile/model-schema.js'

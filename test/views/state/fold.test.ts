@@ -4,7 +4,7 @@ import { peerId } from '../../../src/base/ids.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import type { StopConfig } from '../../../src/protocol/swarmfile/stop-schema.js'
 import { afterRecord, beforeResuming, withoutPeer } from '../../../src/views/state/fold.js'
-import { totalBytes } from '../../../src/views/state/peer-state.js'
+import { totalBytes } from '../../../src/views/state/peer-view.js'
 import { progressOf, remainingMs } from '../../../src/views/state/progress.js'
 import { peerOf } from '../../../src/views/state/swarm-state.js'
 import {

@@ -5,7 +5,7 @@ import fc from 'fast-check'
 import { assignmentId, peerId } from '../../../src/base/ids.js'
 import type { EventRecord } from '../../../src/protocol/core/reports.js'
 import { recordsOf } from '../../../src/protocol/records.js'
-import { activityOf } from '../../../src/views/state/peer-state.js'
+import { activityOf } from '../../../src/views/state/peer-view.js'
 import { peerOf } from '../../../src/views/state/swarm-state.js'
 import { applied, at, endRecords, joined, runRecords, stateAfter, timeAt } from '../records.js'
 

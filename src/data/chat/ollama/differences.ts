@@ -1,6 +1,7 @@
 // Says what will differ from training when Ollama or llama.cpp runs the exported model.
-import type { Tokenizer } from '../../tokenizer.js'
+
 import { tokenDifferenceIn } from '../../tokenizers/gguf.js'
+import type { Tokenizer } from '../../tokenizers/tokenizer.js'
 import { commonLength } from '../answers.js'
 import type { Conversation, Message } from '../conversation.js'
 import { thinkTags } from '../reasoning.js'

@@ -15,8 +15,8 @@ import { runSchema } from '../../../protocol/swarmfile/run-schema.js'
 import { pythonCommand } from '../engine/commands.js'
 import { type BenchResult, packageVersion, thisMachine } from '../result.js'
 import { countRightAnswers, GENERAL_ANSWER_TOKENS, writeGeneralQuestions } from './general-questions.js'
+import { byScore, type Score, type Settings, tune } from './rival-search.js'
 import { type Cost, timedRun } from './timed-run.js'
-import { byScore, type Score, type Settings, tune } from './tuning.js'
 
 export interface FinetuneJob {
   /** The folder of a model saved by transformers. */

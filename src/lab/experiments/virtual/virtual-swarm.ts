@@ -3,7 +3,7 @@
 import type { RunId, Version } from '../../../base/ids.js'
 import { programVersion } from '../../../base/node/program-version.js'
 import { hash32 } from '../../../base/random.js'
-import type { Tokenizer } from '../../../data/tokenizer.js'
+import type { Tokenizer } from '../../../data/tokenizers/tokenizer.js'
 import type { RunFigures } from '../../../peer/setup.js'
 import type { EventRecord } from '../../../protocol/core/reports.js'
 import { stepCost } from '../../../protocol/inner/muon-work.js'

@@ -2,8 +2,8 @@
 
 import { opening } from '../../../data/chat/conversation.js'
 import { endTokensOf } from '../../../data/chat/end-tokens.js'
-import { endsOf, plainTokens } from '../../../data/special-tokens.js'
-import type { Tokenizer } from '../../../data/tokenizer.js'
+import { endsOf, plainTokens } from '../../../data/tokenizers/special-tokens.js'
+import type { Tokenizer } from '../../../data/tokenizers/tokenizer.js'
 import type { GenerationRequest } from '../../../protocol/ports/trainer.js'
 
 /** The prompt's tokens, and those at which to stop. With a chat template, the prompt is a question. */

@@ -37,8 +37,8 @@ import {
   sendToLeader,
   warn,
 } from '../step-context.js'
-import { aggregateIfDue, announceBase, dropFromTeam } from '../teams/heading.js'
-import { awaitsHead, joinTeam, leaveTeamOf, submitContribution } from '../teams/teamwork.js'
+import { aggregateIfDue, announceBase, dropFromTeam } from '../teams/head.js'
+import { awaitsHead, joinTeam, leaveTeamOf, submitContribution } from '../teams/member.js'
 import { validateIfDue } from '../validation/measuring.js'
 import { isFarBehind } from './catching-up.js'
 import { codecFor, measureTransfer } from './compressing.js'

@@ -38,15 +38,21 @@ import {
   type StepContext,
   send,
 } from '../step-context.js'
-import { shareOfTeam } from '../teams/grouping.js'
-import { comesWithTeam, type JudgedPart, judgePart, judgeTeam, stepsProblem } from '../teams/judging.js'
-import { reviewSharedRound } from '../teams/reviewing.js'
+import { shareOfTeam } from '../teams/leader/grouping.js'
+import {
+  comesWithTeam,
+  type JudgedPart,
+  judgePart,
+  judgeTeam,
+  stepsProblem,
+} from '../teams/leader/judging.js'
+import { reviewSharedRound } from '../teams/leader/reviewing.js'
 import { laterTransferFactor } from './membership/quick-join.js'
 import { revokeIfBroken } from './membership/revoking.js'
 import { holdsLease, nameOf, propose, sendEntries } from './raft/proposals.js'
+import { outerStepFor } from './scheduling/applying-recipe.js'
 import { failRound, onRoundSettled } from './scheduling/assigning.js'
 import { assignmentTime } from './scheduling/round-times.js'
-import { outerStepFor } from './scheduling/tuning.js'
 import { stopIfDue } from './stop.js'
 import { checkForHarm, compareTeammates, isProbing } from './watching.js'
 

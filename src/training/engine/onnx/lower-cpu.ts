@@ -1,7 +1,7 @@
 // Optimizes a graph for ONNX Runtime on the CPU: fuses scalings,
 // transposes and additions into adjacent matrix products.
 import { hasInt8Products } from '../int8/operators.js'
-import { recomputedInputs, sharedSmallValues } from '../int8/tuning.js'
+import { recomputedInputs, sharedSmallValues } from '../int8/rewrites.js'
 import { type Graph, type Node, producer, scalarOf, type Value } from '../trace/graph.js'
 import { type RewriteContext, type Rule, rewrite } from '../trace/rewrite.js'
 import { type HostAddition, scatterByProduct, scatterOnHost } from '../trace/scatter.js'

@@ -1,7 +1,7 @@
 // What each machine has added to the model.
 import { sum } from '../../../base/statistics.js'
 import { count, percent } from '../../format/numbers.js'
-import { isAway } from '../../state/peer-state.js'
+import { isAway } from '../../state/peer-view.js'
 import type { History } from '../history.js'
 import { byCluster } from '../order.js'
 import { doing } from './peers.js'

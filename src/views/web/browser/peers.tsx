@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import { apartText } from '../../format/apart-text.js'
 import { bytesIfKnown, duration, loss, percent } from '../../format/numbers.js'
 import { preparation } from '../../format/preparation.js'
-import { isAway, type PeerState, silentMs, totalBytes } from '../../state/peer-state.js'
+import { isAway, type PeerView, silentMs, totalBytes } from '../../state/peer-view.js'
 import type { SwarmState } from '../../state/swarm-state.js'
 import type { History } from '../history.js'
 import { byCluster, naturally } from '../order.js'
@@ -15,9 +15,9 @@ interface Column {
   readonly look?: string
   /** Tooltip that explains the title. */
   readonly hint?: string
-  readonly text: (peer: PeerState, history: History) => string
+  readonly text: (peer: PeerView, history: History) => string
   /** Sort key, largest first. Without one, rows are sorted by text. */
-  readonly size?: (peer: PeerState) => number | null
+  readonly size?: (peer: PeerView) => number | null
 }
 
 const bytesColumn = (title: string, key: 'bytesSent' | 'bytesReceived'): Column => ({
@@ -113,19 +113,15 @@ export function Peers({ history }: { readonly history: History }) {
   )
 }
 
-function inOrder(
-  peers: readonly PeerState[],
-  { size, text }: Column,
-  history: History,
-): readonly PeerState[] {
+function inOrder(peers: readonly PeerView[], { size, text }: Column, history: History): readonly PeerView[] {
   const compare =
     size === undefined
-      ? (a: PeerState, b: PeerState) => naturally(text(a, history), text(b, history))
-      : (a: PeerState, b: PeerState) => (size(b) ?? -1) - (size(a) ?? -1)
+      ? (a: PeerView, b: PeerView) => naturally(text(a, history), text(b, history))
+      : (a: PeerView, b: PeerView) => (size(b) ?? -1) - (size(a) ?? -1)
   return [...peers].sort(compare)
 }
 
-function leads({ name }: PeerState, state: SwarmState): readonly string[] {
+function leads({ name }: PeerView, state: SwarmState): readonly string[] {
   return [
     ...(name === state.leader ? ['leads'] : []),
     ...(state.byCluster.some(({ heads }) => heads.includes(name)) ? ['head'] : []),
@@ -140,7 +136,7 @@ const phaseLabels: Readonly<Record<string, string>> = {
   unseen: 'not heard yet',
 }
 
-export function doing(peer: PeerState, { clock, rounds }: History): string {
+export function doing(peer: PeerView, { clock, rounds }: History): string {
   const { phase, preparing, assigned, step, apart } = peer
   const silent = silentMs(peer, clock?.latestMs ?? 0)
   if (silent !== null) return `silent for ${duration(silent)}`

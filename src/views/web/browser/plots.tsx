@@ -1,7 +1,7 @@
 // The plots of a run, and the controls that they share.
 import { useState } from 'preact/hooks'
 import { loss, lossUnit, percent } from '../../format/numbers.js'
-import { takesPart } from '../../state/peer-state.js'
+import { takesPart } from '../../state/peer-view.js'
 import { allCurves, curvesAsCsv, maxCurves } from '../curves.js'
 import type { Curve, History } from '../history.js'
 import { Part } from './part.js'

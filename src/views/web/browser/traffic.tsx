@@ -1,6 +1,6 @@
 // Table of the bytes that peers sent, by purpose.
 import { bytes } from '../../format/numbers.js'
-import type { PeerState } from '../../state/peer-state.js'
+import type { PeerView } from '../../state/peer-view.js'
 import type { SwarmState } from '../../state/swarm-state.js'
 import { byCluster } from '../order.js'
 import { Scroll } from './scroll.js'
@@ -18,7 +18,7 @@ export function Traffic({ state }: { readonly state: SwarmState }) {
     ...new Set(peers.flatMap((peer) => Object.keys({ ...peer.bytesSent, ...peer.bytesReceived }))),
   ]
   if (purposes.length === 0) return <p class="none">No peer has reported its traffic yet.</p>
-  const row = (name: string, of: readonly PeerState[]) => (
+  const row = (name: string, of: readonly PeerView[]) => (
     <tr key={name}>
       <th scope="row">{name}</th>
       {purposes.map((purpose) => (

@@ -9,6 +9,7 @@ import type { LeaderState } from '../../leader-state.js'
 import { type Member, mostSteps, standsBy } from '../../ledger/ledger.js'
 import type { PeerSetup } from '../../state.js'
 import type { StepContext } from '../../step-context.js'
+import { msLeft } from '../scheduling/applying-recipe.js'
 import {
   fastestOf,
   medianOverheadMs,
@@ -16,7 +17,6 @@ import {
   speedOf,
   typicalTransferMs,
 } from '../scheduling/round-times.js'
-import { msLeft } from '../scheduling/tuning.js'
 
 /** Smaller models need no quick join, because their snapshot arrives within ten seconds at 10 Mbit/s. */
 const minParameters = 1e6

@@ -44,12 +44,19 @@ import {
 import type { UpdateSize } from '../../ledger/manifest.js'
 import type { PeerState } from '../../state.js'
 import { changeRounds, changeTimes, emit, type StepContext, warn } from '../../step-context.js'
-import { awaitingTeam, servedByReplica, teamRoundOf, teamsAmong, teamWaitMs } from '../../teams/forming.js'
-import { planSharedRound } from '../../teams/sharing.js'
+import {
+  awaitingTeam,
+  servedByReplica,
+  teamRoundOf,
+  teamsAmong,
+  teamWaitMs,
+} from '../../teams/leader/forming.js'
+import { planSharedRound } from '../../teams/leader/sharing.js'
 import { delegateOf } from '../../validation/delegating.js'
 import { mayPropose, propose } from '../raft/proposals.js'
 import { isWindingUp, stopIfDue } from '../stop.js'
 import { keepBaseIfSuspect } from '../watching.js'
+import { msLeft, tuneIfDue } from './applying-recipe.js'
 import { broadcastFor, prepareBroadcast } from './broadcasting.js'
 import { closeWindow } from './idle-workers.js'
 import {
@@ -64,7 +71,6 @@ import {
 import { assignmentTime, expectedEnd, speedOf, timingsOf } from './round-times.js'
 import { awaitsLoneRound, splitIfDue } from './splitting.js'
 import { shardToStream, streamOrder } from './streams.js'
-import { msLeft, tuneIfDue } from './tuning.js'
 import { expectationOf, haveWaitedEnough, isInOvertime, transferDeadlineMs } from './waiting.js'
 
 /**

@@ -3,7 +3,7 @@
 import { hasCycle } from '../../../outer/optimizer.js'
 import { type LedgerState, presentWorkers } from '../../ledger/ledger.js'
 import { type StepContext, warn } from '../../step-context.js'
-import { teammatesIn } from '../../teams/grouping.js'
+import { teammatesIn } from '../../teams/leader/grouping.js'
 
 /** If the two differ by this factor or more, no choice of learning rates makes up for it. */
 const mismatchFactor = 2

@@ -21,11 +21,9 @@ import {
 import { stepsOfSites } from '../../sites/progress.js'
 import type { PeerSetup } from '../../state.js'
 import { changeRounds, type StepContext } from '../../step-context.js'
-import type { SharedRound } from '../../teams/sharing.js'
+import type { SharedRound } from '../../teams/leader/sharing.js'
 import { askForLoss } from '../../validation/collecting.js'
 import { timeLimitOf } from '../stop.js'
-import { hasOpenRoundInWindow, planTimedRound, runningCadence, waitMs } from './cadence.js'
-import { fastestOf, graceWindowMs, type Pace, paceOf, speedOf, stepsFor } from './round-times.js'
 import {
   commitsSlowly,
   progressFor,
@@ -34,7 +32,9 @@ import {
   type ScheduleState,
   scheduleState,
   stepsForNextRound,
-} from './tuning.js'
+} from './applying-recipe.js'
+import { hasOpenRoundInWindow, planTimedRound, runningCadence, waitMs } from './cadence.js'
+import { fastestOf, graceWindowMs, type Pace, paceOf, speedOf, stepsFor } from './round-times.js'
 
 /** The settings that are shared by all rounds that start together. */
 export interface RoundConditions extends Pace {

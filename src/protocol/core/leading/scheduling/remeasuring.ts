@@ -25,6 +25,7 @@ import type { Benchmarked, BenchmarkKind } from '../../messages.js'
 import type { PeerSetup } from '../../state.js'
 import { changeTimes, type StepContext, send } from '../../step-context.js'
 import { mayPropose, propose } from '../raft/proposals.js'
+import { msLeft } from './applying-recipe.js'
 import {
   medianOverheadMs,
   minOverheadMs,
@@ -33,7 +34,6 @@ import {
   speedTolerance,
   typicalTransferMs,
 } from './round-times.js'
-import { msLeft } from './tuning.js'
 
 /** The first interval between speed benchmarks. A machine is benchmarked at once, and each later interval doubles. */
 const firstIntervalMs = 2_000

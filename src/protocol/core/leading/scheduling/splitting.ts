@@ -20,6 +20,7 @@ import {
 } from '../../ledger/ledger.js'
 import { changeRounds, type StepContext } from '../../step-context.js'
 import { propose } from '../raft/proposals.js'
+import { batchesInRun } from './applying-recipe.js'
 import { awaitsLinkBenchmark } from './remeasuring.js'
 import {
   fullBatchSpeed,
@@ -28,7 +29,6 @@ import {
   speedTolerance,
   typicalTransferMs,
 } from './round-times.js'
-import { batchesInRun } from './tuning.js'
 
 /** The factor by which a worker with a share is favoured, so that a slightly better machine does not displace it. */
 const incumbentBonus = (member: Member): number => (member.batch?.share ? speedTolerance : 1)

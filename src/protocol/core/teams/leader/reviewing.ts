@@ -1,0 +1,109 @@
+// After each round with shared steps, the leader checks what the exchanges took and whether the members agreed. If they
+// were too slow, or a machine seems faulty, the cluster's machines take their own steps for a while, and then try again.
+
+import type { PeerId } from '../../../../base/ids.js'
+import { mean } from '../../../../base/statistics.js'
+import { disagrees, hasStrayed, isWatched } from '../../../outer/harm.js'
+import { sharingBytes } from '../../../outer/memory.js'
+import type { StepChoice } from '../../../recipe/shared-steps.js'
+import type { SharingRecord } from '../../leader-state.js'
+import { nameOf } from '../../leading/raft/proposals.js'
+import { typicalOf } from '../../leading/scheduling/round-times.js'
+import { memberOf } from '../../ledger/ledger.js'
+import { changeTimes, type StepContext, warn } from '../../step-context.js'
+import type { JudgedPart } from './judging.js'
+import { divisionOf, placeOf, reasonForPause } from './sharing.js'
+
+/** The rounds that decide. One slow round does not, as a machine may have been busy or lost. */
+const roundsJudged = 3
+/** The first break lasts this many grace windows, and each further one four times as many, up to the limit. */
+const pauseWindows = { first: 32, factor: 4, most: 2048 }
+
+/** Learns from the reports of a shared round whether the cluster should go on sharing its steps. */
+export function reviewSharedRound(ctx: StepContext, team: readonly JudgedPart[]): void {
+  const { lead, setup } = ctx.state
+  const parts = team.filter(({ part, round }) => part.shared !== undefined && round.sharing !== undefined)
+  if (lead === null || parts.length === 0) return
+  const members = parts.map(({ round }) => memberOf(lead.proposed, round.worker))
+  const cluster = placeOf(members[0], lead.proposed)
+  const known = lead.times.sharing.get(cluster) ?? { exchangesMs: [], dissenters: [] }
+  if (reasonForPause(lead, cluster) !== null) return
+  const remember = (record: SharingRecord) =>
+    changeTimes(ctx, { sharing: lead.times.sharing.set(cluster, record) })
+  const namesOf = (ids: readonly PeerId[]) =>
+    new Intl.ListFormat('en-GB').format(ids.map((id) => nameOf(ctx, id)))
+  const pauseFor = (reason: StepChoice, faulty: readonly PeerId[] = []) => {
+    const { first, factor, most } = pauseWindows
+    const windows = Math.min(most, factor * (known.pause?.windows ?? first / factor))
+    remember({
+      exchangesMs: [],
+      dissenters: [],
+      pause: { reason, faulty, windows, until: lead.proposed.window + windows },
+    })
+  }
+  const lacking = parts.filter(({ part }) => part.shared?.lacksMemory).map(({ round }) => round.worker)
+  if (lacking.length > 0) {
+    if (known.pause?.reason !== 'memory')
+      warn(
+        ctx,
+        `The machines of ${cluster} take their own steps, because ${namesOf(lacking)} lacked ${Math.ceil(sharingBytes(setup.parameters) / 1e6)} MB of memory for averaging gradients. They try again later, so free that much there, or restart it with a smaller --micro-batch.`,
+      )
+    return pauseFor('memory')
+  }
+  const dissenters = [
+    ...known.dissenters,
+    isWatched(setup.run, setup.parameters) ? dissentersIn(parts) : [],
+  ].slice(-roundsJudged)
+  // An unusual shard also makes a machine disagree, but not in every round.
+  const lasting = dissenters[0].filter(
+    (id) => dissenters.filter((ids) => ids.includes(id)).length === roundsJudged,
+  )
+  const faulty = [...new Set([...corruptIn(team, parts), ...lasting])]
+  if (faulty.length > 0) {
+    warn(
+      ctx,
+      `The gradients of ${namesOf(faulty)} look corrupt. The machines of ${cluster} take their own steps for a while, so that the update of each can be checked.`,
+    )
+    return pauseFor('corrupt', faulty)
+  }
+  const division = divisionOf(members, lead, setup)
+  if (division === null) return
+  const stepMs = mean(
+    parts.map(({ part: { speed, shared } }) => 1000 / speed + shared!.ms / Math.max(1, shared!.steps)),
+  )
+  // A team that does not get together loses as much as one whose exchange takes a whole step.
+  const exchangesMs = [
+    ...known.exchangesMs,
+    stepsIn(parts) > 0 ? Math.max(0, stepMs - division.stepMs) : division.stepMs,
+  ]
+  const isTooSlow =
+    exchangesMs.length > 1 && division.speedup(typicalOf(exchangesMs.slice(-roundsJudged))) < 1
+  if (isTooSlow && !setup.run.inner.shareSteps) return pauseFor('slow-network')
+  remember({ ...known, dissenters, exchangesMs: exchangesMs.slice(-roundsJudged) })
+}
+
+/** The members whose gradients disagreed with those of the others. */
+function dissentersIn(parts: readonly JudgedPart[]): PeerId[] {
+  const { members } = parts[0].round.sharing!
+  const measured = parts.flatMap(({ part: { shared } }) =>
+    shared?.agreement?.length === members.length ? [shared.agreement] : [],
+  )
+  const agreement = members.map((_, i) => mean(measured.map((cosines) => cosines[i])))
+  return members.filter((_, i) => disagrees(agreement, i, stepsIn(parts))).map(({ id }) => id)
+}
+
+/** The members whose gradients were left out of the average, or whose updates differ although the gradients were the same. */
+function corruptIn(team: readonly JudgedPart[], parts: readonly JudgedPart[]): PeerId[] {
+  const { members } = parts[0].round.sharing!
+  const leftOut = members.filter((_, i) => parts.some(({ part }) => part.shared?.corrupt?.includes(i)))
+  const wereInStep = parts.length === team.length && !parts.some(({ part }) => part.shared?.isBroken)
+  // The head has compared each part with the next, in a ring.
+  const strayed = parts.filter(
+    ({ part }, i) =>
+      wereInStep && [part, parts.at(i - 1)!.part].every(({ cosine }) => hasStrayed(cosine, stepsIn(parts))),
+  )
+  return [...leftOut.map(({ id }) => id), ...strayed.map(({ round }) => round.worker)]
+}
+
+const stepsIn = (parts: readonly JudgedPart[]): number =>
+  Math.min(...parts.map(({ part }) => part.shared?.steps ?? 0))
