@@ -181,7 +181,7 @@ function startMonitor(peer: PreparedPeer, driver: Driver, deserted: (end: RunEnd
     order: ({ shutOut: who, reason }) => driver.dispatch({ type: 'shut-out-requested', who, reason }),
     pause: (paused) => driver.dispatch({ type: 'pause-requested', paused }),
     lacksData: () => {
-      const { warn } = isPrivate(entered.genesis.run) ? reporter.privately : reporter
+      const { warn } = isPrivate(entered.genesis.run) ? reporter.privately : peer
       entered.dataset.stream?.reportWaits({ warn, note: (message) => reporter.note(message) })
       return entered.dataset.stream?.feed.isStarved() ?? false
     },
