@@ -63,6 +63,15 @@ describe('A run on a mixture', () => {
     await works(...resume, '--corpus', 'web.jsonl=7,code.jsonl=3')
   })
 
+  it('goes on with other weights as a next stage, and says that it needs a new end', async () => {
+    cpSync(join(place.folder, 'run'), join(place.folder, 'mixed'), { recursive: true })
+    const other = ['up', '--resume', '--out', 'mixed', '--corpus', 'web.jsonl=0.2,code.jsonl=0.8']
+    await refused(other, /--new-data/)
+    const { stdout, stderr } = await place.run(...other, '--new-data', '--stop-after', '4')
+    assert.match(stderr, /as stage 2, but it had finished/)
+    assert.match(stdout, /version 4 of 4/)
+  })
+
   it('refuses to go back to a checkpoint, and gives the command that starts from it', async () => {
     const checkpoint = join('run', 'checkpoints', 'version-000002.safetensors')
     follow(await refused([...resume, '--from', checkpoint], /--from has no effect/), 'back')

@@ -74,8 +74,12 @@ async function handOverToNewData(folder: string, genesis: Genesis, data: DataCon
   const change = await changeOfData(folder, genesis, data, { ...silentListener, found: checkReadable })
   if (change === null) return void io.stderr.write(unchanged)
   const next = await handOver(folder, genesis, change)
+  const budget =
+    (await endOfRun(folder)) === null
+      ? 'with the rest of its budget'
+      : 'but it had finished, and may need a new end such as --for 2h'
   io.stderr.write(
-    `the dataset has changed, so the run goes on from version ${next.handover?.version} as stage ${stageOf(next)}, with the rest of its budget\n${comingBack}`,
+    `the dataset has changed, so the run goes on from version ${next.handover?.version} as stage ${stageOf(next)}, ${budget}\n${comingBack}`,
   )
 }
 

@@ -94,8 +94,8 @@ function checkShares({ sources }: FileList, corpus: string): void {
   const own = corpusOf(given.map((one, i) => ({ ...one, weight: Number(sources[i].share.toPrecision(6)) })))
   throw new UserError(
     'usage',
-    `the weights in ${corpus} have no effect, because a run keeps the mixture that it was founded with`,
-    `go on with --corpus ${quoted(own)}; for the other mixture, start a new run with --from RUN-FOLDER`,
+    `the weights in ${corpus} have no effect, because a resumed run keeps its mixture`,
+    `go on with --corpus ${quoted(own)}; to change the mixture, its founder adds --new-data to skein up --resume`,
   )
 }
 
