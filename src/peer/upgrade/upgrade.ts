@@ -36,6 +36,7 @@ export async function upgradeRun(options: PeerOptions, reporter: Reporter, stop:
   reporter.note(
     `This release ${why}, so the run goes on from version ${next.handover?.version} as stage ${stageOf(next)}${caveat}.`,
   )
+  if (ofTokens === null) reporter.report({ type: 'stop-rule', stop: next.run.stop })
 }
 
 /** Null also if the files are missing or have changed. The peer then asks members, or fails, like any that resumes. */

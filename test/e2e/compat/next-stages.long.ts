@@ -48,6 +48,7 @@ describe('A stored run that goes on as its next stage', () => {
       new Set(recordsOf(records, 'joined').map(({ name }) => name)),
       new Set(['anser', 'anas', 'branta']),
     )
+    assert.deepEqual(recordsOf(records, 'stop-rule')[0].stop, { steps: 1_000 })
     assertSameDigests(records)
     const [{ steps, loss }] = recordsOf(records, 'run-finished')
     assert.ok(steps >= 1_000 && steps < 1_030 && loss! < 4.085, `${steps} steps, loss ${loss}`)
