@@ -33,11 +33,12 @@ export function noTrainer(parameters: number): Trainer {
 export const needsNoData = ({ role }: Pick<PeerOptions, 'role'>, run: RunConfig): boolean =>
   role === 'holder' && isOfLanguage(run.model)
 
-/** Describes a run's text from its manifest, without having the text. */
+/** Describes a run's dataset from its manifest, without having it. */
 export async function emptyDataset(run: RunConfig, manifest: DataManifest): Promise<Dataset> {
-  const { trainTokens, heldOutTokens, vocabulary, tokenBytes } = manifest
-  const unread = (length: number) => ({ path: '', begin: 0, length, isWide: tokenBytes === 4 })
-  const tokens = { train: unread(trainTokens), heldOut: unread(heldOutTokens), vocabulary }
+  const { trainTokens, heldOutTokens, vocabulary, tokenBytes, sample } = manifest
+  const unread = (length: number) =>
+    sample ? new Uint16Array(length) : { path: '', begin: 0, length, isWide: tokenBytes === 4 }
+  const tokens = { train: unread(trainTokens), heldOut: unread(heldOutTokens), vocabulary, sample }
   return { ...(await datasetOfTokens(run, tokens, manifest)), isUnread: true }
 }
 

@@ -203,9 +203,10 @@ export async function continueRun(
       `the folder ${options.folder} contains run ${run.slice(0, 12)}, but the ticket is for run ${options.run.slice(0, 12)}`,
       "choose that run's folder with --out, or join it as a new peer without --resume",
     )
-  if (options.swarm !== null) checkSameRun(kept, options.swarm.run)
   const cluster = clusterFor(options, kept, entering.before)
   if (isRetired(kept)) return awaitNextStage(kept, cluster, entering)
+  // A swarm file describes how its run began, and cannot know what the founder has changed in a handover.
+  if (options.swarm !== null && kept.handover === undefined) checkSameRun(kept, options.swarm.run)
   const model = await modelOf(kept, options)
   const text = await textOf(kept, model, cluster, options, entering)
   const base = await baseOf(kept, cluster, options, entering)

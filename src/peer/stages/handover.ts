@@ -14,6 +14,7 @@ import { type Genesis, mayValidateOnTrained, stageOf } from '../../protocol/swar
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { Dataset } from '../dataset/dataset.js'
 import { storeStreamFiles } from '../dataset/stream/known-stream.js'
+import { revokedBetweenRuns } from '../group/founder-files.js'
 import { emptyDataset } from '../holder.js'
 import { withStopRule } from '../join/founding.js'
 import { withData } from '../join/stored-files.js'
@@ -68,7 +69,8 @@ export async function handOver(folder: string, previous: Genesis, change: StageC
       if (stream && tokens && isArray(tokens.heldOut) && !isPrivate(genesis.run))
         await storeStreamFiles(runPaths(next), { fileList: stream.fileList, heldOut: tokens.heldOut })
       const { sign } = keyPairOfIdentity(founder.key)
-      return asNextStage(genesis, previous, sign, { revoked: keysOf(ledger.revoked) })
+      const revoked = keysOf({ ...ledger.revoked, ...(await revokedBetweenRuns(folder)) })
+      return asNextStage(genesis, previous, sign, { revoked })
     } finally {
       await close()
     }

@@ -1,10 +1,11 @@
 // Finds out whether a dataset gives a stored run other tokens, and fits the run's next stage to them.
 
+import { UserError } from '../../base/user-error.js'
 import type { CorpusListener } from '../../data/corpus/source.js'
 import type { DataConfig } from '../../protocol/swarmfile/data-schema.js'
 import { isLoop } from '../../protocol/swarmfile/external.js'
 import { valuesBefore, withValues } from '../../protocol/swarmfile/fitted.js'
-import type { Genesis } from '../../protocol/swarmfile/genesis.js'
+import type { DataManifest, Genesis } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { predictionsOf } from '../../training/model/config.js'
@@ -15,6 +16,7 @@ import { loadOwnText, revisionOf, unfitted, withoutIdentity } from '../dataset/s
 import { portableRun } from '../join/founding.js'
 import { loadSiteKey } from '../join/site-key.js'
 import { withData } from '../join/stored-files.js'
+import { lockPeer } from '../store/folder-lock.js'
 import { peerPaths, textsBeside } from '../store/run-paths.js'
 import { founderIn, type StageChange } from './handover.js'
 import { storedLedger } from './stored-replica.js'
@@ -23,7 +25,7 @@ import { storedLedger } from './stored-replica.js'
  * The change to a stage on this data; null if the data has the run's own tokens.
  *
  * @param data with the path of the dataset on this machine
- * @throws UserError if it cannot be read
+ * @throws UserError if it cannot be read, or does not fit the model
  */
 export async function changeOfData(
   folder: string,
@@ -47,6 +49,12 @@ export async function changeOfData(
   const mayBeSame = manifest.stream && !stream && manifest.stream.tokens < 2 * trainTokens
   const whole = mayBeSame ? await load(false).catch(() => dataset) : dataset
   if (whole.manifest.content === content) return null
+  if (samplesOf(manifest) !== samplesOf(genesis.data))
+    throw new UserError(
+      'data',
+      `${dataset.source} has ${samplesOf(manifest)}, but the run's model was made for ${samplesOf(genesis.data)}`,
+      'choose a dataset of that shape, or start a new run without --resume',
+    )
   if (manifest.stream === undefined) checkShards(dataset, run.data.shards)
   const { packing } = manifest
   const fitted = withValues(
@@ -62,6 +70,9 @@ export async function changeOfData(
   }
 }
 
+const samplesOf = ({ sample, vocabulary }: DataManifest) =>
+  sample && `samples of ${sample.join(' x ')} in ${vocabulary} classes`
+
 /** In a federated run, the founder's own dataset decides. Only its ledger knows which one that was. */
 async function changeOfOwnData(
   folder: string,
@@ -72,8 +83,11 @@ async function changeOfOwnData(
   const founder = await founderIn(folder, genesis)
   if (founder === null) return null
   const paths = peerPaths(folder, founder.name)
+  // Opening a journal repairs its end, which must not happen while its peer appends to it.
+  const lock = await lockPeer(paths.lock, founder.name)
+  const ledger = await storedLedger(paths).finally(() => lock.release())
   const { dataset } = await loadOwnText(unfitted(run, genesis), listener, textsBeside(folder))
-  const known = (await storedLedger(paths))?.members.get(genesis.founder)?.home?.text.revision
+  const known = ledger?.members.get(genesis.founder)?.home?.text.revision
   if (known === revisionOf(dataset.manifest, await loadSiteKey(paths, founder.key))) return null
   const fitted = withValues(genesis.run, { 'data.classes': run.data.classes ?? null })
   const written = valuesBefore(withValues(genesis.run, genesis.written), fitted)

@@ -209,7 +209,7 @@ async function moveNextIn(folder: string): Promise<void> {
       ...peersIn(folder).flatMap(stateOf),
       ...abandoned.map(({ path }) => path),
       ...(hasOtherData ? ofData : []),
-      ...(abandoned.length > 0 ? [bestPath(own.checkpoints)] : []),
+      ...(hasOtherData || abandoned.length > 0 ? [bestPath(own.checkpoints)] : []),
     ])
     mkdirSync(archived.root, { recursive: true, mode: privateFolder })
     await writeFileAtomically(handoverMark(archived.root), [])

@@ -1,9 +1,11 @@
 // Real peers stop, their founder hands the run over to a stage on other data, and they go on.
 
 import assert from 'node:assert/strict'
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { silentListener } from '../../../src/data/corpus/source.js'
+import { bestPath } from '../../../src/peer/checkpoints/best-checkpoint.js'
+import { markGroup, revokeBetweenRuns } from '../../../src/peer/group/founder-files.js'
 import { loadGenesis } from '../../../src/peer/join/founding.js'
 import { handOver } from '../../../src/peer/stages/handover.js'
 import { changeOfData } from '../../../src/peer/stages/other-data.js'
@@ -121,6 +123,65 @@ describe('A run that is handed over to a stage on other data', () => {
     assert.ok(is > 1.3 * was && total >= 7_999 && total < 8_000 + 3 * is, `${total} tokens`)
   })
 
+  it('takes other samples only in the shape of its model, and counts their epochs', async () => {
+    const images = (count: number, side: number) => {
+      const folder = nest.folder(`images-${count}`)
+      const idx = (extents: number[], values: Uint8Array) =>
+        Buffer.concat([Buffer.of(0, 0, 8, extents.length, ...extents.flatMap((n) => [0, 0, 0, n])), values])
+      const labels = Uint8Array.from({ length: count }, (_, i) => i % 3)
+      mkdirSync(folder)
+      writeFileSync(join(folder, 'train-labels-idx1-ubyte'), idx([count], labels))
+      writeFileSync(
+        join(folder, 'train-images-idx3-ubyte'),
+        idx([count, side, side], new Uint8Array(count * side * side)),
+      )
+      return folder
+    }
+    await found(tinySwarm({ model: { kind: 'mlp' } }), images(200, 4)).ended
+    await assert.rejects(changeTo(images(150, 5)), /5 x 5 x 1 in 3 classes, but .* 4 x 4 x 1 in 3 classes/)
+    const { steps } = await ledgerOf('anser')
+    assert.equal((await changeTo(images(100, 4)))?.handover?.epochsFrom?.toFixed(6), (steps / 2).toFixed(6))
+  })
+
+  it('is not ended by a loss on the earlier data', async () => {
+    await found(tinySwarm({ stop: { loss: 100 } })).ended
+    const corpus = await nest.write('other.txt', text('swan', 900))
+    await changeTo(corpus)
+    assert.deepEqual((await ledgerOf('anser')).validation, { first: null, last: null })
+    assert.equal(existsSync(bestPath(runPaths(nest.folder('anser')).checkpoints)), false)
+    const founder = resume(corpus)
+    await founder.ended
+    const types = founder.records.map(({ type }) => type)
+    assert.ok(types.includes('validated') && types.indexOf('validated') < types.indexOf('run-finished'))
+  })
+
+  it('tells its members who was revoked while it was stopped', async () => {
+    const first = found(tinySwarm({ startPeers: 2, stop: { versions: 1_000 } }))
+    await stopAt(1, first, nest.start({ name: 'branta', ...(await ticketOf(first)) }))
+    const { id } = [...(await ledgerOf('anser')).members.values()].find(({ name }) => name === 'branta')!
+    await markGroup(nest.folder('anser'))
+    await revokeBetweenRuns(nest.folder('anser'), id, 'stolen')
+    assert.deepEqual((await changeTo(await nest.write('other.txt', text('swan', 900))))?.continues?.revoked, [
+      id,
+    ])
+  })
+
+  it('is followed by a member whose swarm file names the data of the first stage, two stages later', async () => {
+    const swarm = tinySwarm({ replicas: 1, stop: { versions: 1_000 } }, ['anser', 'branta'])
+    const first = nest.start({ name: 'anser', founder: true, swarm, corpus: null })
+    const member = { name: 'branta', swarm, corpus: null }
+    await stopAt(2, first, nest.start({ ...member, ...(await ticketOf(first)) }))
+    await changeTo(nest.corpus)
+    const corpus = await nest.write('other.txt', text('swan', 900))
+    await changeTo(corpus)
+    const back = nest.start({ ...member, resume: true, bootstrap: [await addressOf(resume(corpus))] })
+    await back.next('contributed')
+    assert.deepEqual(
+      back.of('stage').map(({ stage }) => stage),
+      [3],
+    )
+  })
+
   it('reads a streamed dataset from its beginning', async () => {
     const first = found(tinySwarm({ stop: { versions: 12 } }))
     await stopAt(6, first)
@@ -157,6 +218,8 @@ describe('A run that is handed over to a stage on other data', () => {
       ...(await ticketOf(first)),
       corpus: await nest.write('b.txt', text('duck', 600)),
     })
+    await first.next('digest')
+    await assert.rejects(changeTo(nest.folder('a.txt')), /anser is already running/)
     await stopAt(6, first, site)
     const epochs = async () =>
       [...(await ledgerOf('anser')).members.values()].map(({ home }) => home!.steps / home!.text.passSteps)

@@ -36,7 +36,7 @@ export function handedOver(last: LedgerState, founder: PeerId): LedgerState {
 
 /**
  * Puts a stage on other tokens. Its shards keep their positions, because the learning rate follows from those. Losses on
- * another validation set cannot be compared, so there is no best version yet.
+ * another validation set cannot be compared, so the earlier ones are forgotten.
  *
  * @param blockSteps the steps in a block, if the tokens are streamed. Each shard then reads from its beginning.
  */
@@ -51,6 +51,6 @@ export function onOtherTokens(
     const cursor = blockSteps && { block: Math.floor(reserved / blockSteps), places: [] }
     return { size, reserved, returned: [], ...(cursor && { cursor }) }
   })
-  const { best: _, ...validation } = ledger.validation
+  const validation = { first: null, last: null }
   return { ...ledger, shards, validation, members: ledger.members.map(({ shard: _, ...member }) => member) }
 }
