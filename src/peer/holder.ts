@@ -5,7 +5,8 @@ import type { Trainer } from '../protocol/ports/trainer.js'
 import type { DataManifest } from '../protocol/swarmfile/genesis.js'
 import type { RunConfig } from '../protocol/swarmfile/run-schema.js'
 import { isOfLanguage } from '../training/model/config.js'
-import { type Dataset, datasetOfTokens } from './dataset/dataset.js'
+import type { Dataset } from './dataset/dataset.js'
+import { datasetOfTokens } from './dataset/load-dataset.js'
 import type { PeerOptions } from './options/peer-options.js'
 
 /** Stands in for the trainer. */

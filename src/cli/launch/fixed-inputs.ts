@@ -7,8 +7,9 @@ import { hubModel, isCommit, isHubReference } from '../../data/hub/reference.js'
 import { noEffect } from '../../peer/options/idle-options.js'
 import { publicAddress } from '../../peer/pretrained/hub-model.js'
 import { sets } from '../../protocol/swarmfile/assignments.js'
-import { type Genesis, isContinuation } from '../../protocol/swarmfile/genesis.js'
+import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+import { isContinuation } from '../../protocol/swarmfile/stages.js'
 
 export const setsFixedInput = sets('run.warmStart', 'run.data.tokenizer', 'run.model.module')
 

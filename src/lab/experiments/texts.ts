@@ -1,13 +1,13 @@
 // Loads the text of a simulated run or, if it is private, those of its peers.
 
 import { type CorpusListener, silentListener } from '../../data/corpus/source.js'
-import { dataShape } from '../../peer/dataset/dataset.js'
 import {
   type FittedText,
   loadCommonText,
   machinesOf,
   withPretrainingPlan,
 } from '../../peer/dataset/fitted-run.js'
+import { dataShape } from '../../peer/dataset/load-dataset.js'
 import { withRunTemplate } from '../../peer/dataset/run-template.js'
 import { loadOwnText } from '../../peer/dataset/site-dataset.js'
 import { runFigures } from '../../peer/setup.js'

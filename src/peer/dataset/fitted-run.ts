@@ -14,7 +14,8 @@ import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { predictionsOf } from '../../training/model/config.js'
 import { gainOfPlainModel } from '../checkpoints/warm-start.js'
 import { runFigures } from '../setup.js'
-import { type Dataset, loadDataset } from './dataset.js'
+import type { Dataset } from './dataset.js'
+import { loadDataset } from './load-dataset.js'
 
 /** Beyond this many tokens, shards spare tabs most of the text. */
 const smallText = 4_000_000

@@ -2,9 +2,11 @@
 
 import { openTokens } from '../../base/node/token-file.js'
 import { isStart, type TokenArray } from '../../base/tokens.js'
+import type { CorpusListener } from '../../data/corpus/source.js'
 import { dataError } from '../../data/data-error.js'
+import { dataManifest } from '../../data/manifest.js'
 import { joined } from '../../data/tokenizers/tokenize.js'
-import { sequencesIn } from '../../protocol/inner/conversations.js'
+import { sampleConversations, sequencesIn } from '../../protocol/inner/conversations.js'
 import { type Fit, fitRows } from '../../protocol/inner/row-size.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
@@ -13,6 +15,8 @@ import type { Packing } from '../../protocol/swarmfile/genesis.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { predictionsOf } from '../../training/model/config.js'
+import { answerKindOf } from './answer-kind.js'
+import type { Dataset } from './dataset.js'
 
 /** The context grows no further unless it is asked to, as the memory of attention grows with its square. */
 const maxUnasked = 8_192
@@ -49,7 +53,7 @@ export function fitConversations(
  * Moves one conversation from the training set to the validation set, for a small dataset whose held-out answers all lie
  * beyond the context. Returns null if that is not needed, or if none can be spared.
  */
-export function holdOutAnother(tokens: TokenSplit, packing: Packing): TokenSplit | null {
+function holdOutAnother(tokens: TokenSplit, packing: Packing): TokenSplit | null {
   const { train, heldOut } = tokens
   if (packing.heldOut > 0 || heldOut.length === 0 || packing.conversations < 2) return null
   if (!ArrayBuffer.isView(train) || !ArrayBuffer.isView(heldOut)) return null
@@ -130,5 +134,45 @@ export function withTooLong(
     ...look,
     dropped: [...(look.dropped ?? []), ...dropped],
     warnings: [...look.warnings, `${problem}. To learn them whole, ${remedy}.`],
+  }
+}
+
+/** Fits rows to a dataset of conversations, unless they are `known`, and tells what was found. */
+export function packed(
+  run: RunConfig,
+  read: Dataset,
+  found: CorpusSummary,
+  listener: CorpusListener,
+  known?: Packing,
+): Dataset {
+  const model = known === undefined ? run.model : { ...run.model, context: known.context }
+  const first = fitConversations({ ...run, model }, read.tokens, read.sample)
+  const resplit = holdOutAnother(read.tokens, first.packing)
+  if (resplit !== null)
+    listener.warn(
+      'No validation conversation fits in the context, so one from the training set is held out instead.',
+    )
+  const tokens = resplit ?? read.tokens
+  const heldOutBy = read.manifest.heldOutBy && { ...read.manifest.heldOutBy, isExtended: true as const }
+  const manifest = {
+    ...read.manifest,
+    ...(resplit && dataManifest({ ...resplit, heldOutBy }, read.tokenizer)),
+  }
+  const fit = resplit === null ? first : fitConversations({ ...run, model }, resplit)
+  const look = withTooLong(found, fit, run)
+  const answers =
+    known === undefined &&
+    answerKindOf(
+      sampleConversations(openTokens(read.sample ?? tokens.train), fit.packing.context),
+      read.tokenizer!,
+    )
+  const packing = known ?? { ...fit.packing, ...(answers === 'labels' && { labels: true as const }) }
+  listener.found?.({ ...look, conversations: { train: packing.conversations, heldOut: packing.heldOut } })
+  return {
+    ...read,
+    tokens: { ...tokens, packing },
+    manifest: { ...manifest, packing, ...(look.chats && { chats: look.chats }) },
+    rowsPerStep: fit.batch,
+    ...((answers === 'similar facts' || answers === 'varied facts') && { facts: answers }),
   }
 }

@@ -13,8 +13,9 @@ import { leastTokensOf } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { ownFile } from '../join/founding.js'
 import { examplesOf, type RunFigures } from '../setup.js'
-import { type Dataset, loadDataset } from './dataset.js'
+import type { Dataset } from './dataset.js'
 import { type FittedText, fittedRun } from './fitted-run.js'
+import { loadDataset } from './load-dataset.js'
 import { canGrow } from './packed-text.js'
 
 export const noOwnText = (): UserError =>

@@ -6,7 +6,8 @@ import { UserError } from '../../base/user-error.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import { spaceIn } from '../doctor/disk.js'
 import { bytesIn } from '../preflight/capacity.js'
-import { earlierStages, trimStage } from '../stages/stage-folders.js'
+import { trimStage } from '../stages/stage-archive.js'
+import { earlierStages } from '../stages/stage-folders.js'
 import { groupPaths, runPaths } from '../store/run-paths.js'
 
 const KEPT_STAGES = 3

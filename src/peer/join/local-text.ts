@@ -9,8 +9,9 @@ import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+import { checkDataset } from '../dataset/check-dataset.js'
 import { corpusReports } from '../dataset/corpus-reports.js'
-import { checkDataset, type Dataset, datasetOfTokens, loadDataset } from '../dataset/dataset.js'
+import type { Dataset } from '../dataset/dataset.js'
 import {
   type CorpusFetch,
   corpusFileFromMembers,
@@ -19,6 +20,7 @@ import {
 } from '../dataset/fetched-corpus.js'
 import type { FittedText } from '../dataset/fitted-run.js'
 import { refusingIdleLayout } from '../dataset/idle-layout.js'
+import { datasetOfTokens, loadDataset } from '../dataset/load-dataset.js'
 import { loadOwnText, unfitted } from '../dataset/site-dataset.js'
 import { isStreamed } from '../dataset/stream/dataset-stream.js'
 import {

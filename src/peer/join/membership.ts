@@ -26,14 +26,13 @@ import {
   type TicketVerdict,
 } from '../../protocol/ports/admission.js'
 import {
-  compareStages,
   type Genesis,
   genesisText,
-  offerOf,
   originOf,
   parseGenesis,
   runIdOf,
 } from '../../protocol/swarmfile/genesis.js'
+import { compareStages, offerOf } from '../../protocol/swarmfile/stages.js'
 import { MAX_TICKET_HOPS } from '../../protocol/wire/admission-handshake.js'
 import {
   bearerStatement,

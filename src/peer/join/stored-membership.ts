@@ -5,7 +5,9 @@ import { dirname } from 'node:path'
 import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { keyPairOfIdentity } from '../../network/admission/signatures.js'
-import { type Genesis, offerOf, originOf } from '../../protocol/swarmfile/genesis.js'
+import type { Genesis } from '../../protocol/swarmfile/genesis.js'
+import { originOf } from '../../protocol/swarmfile/genesis.js'
+import { offerOf } from '../../protocol/swarmfile/stages.js'
 import {
   type Chain,
   certify,

@@ -9,13 +9,9 @@ import type { Trainer } from '../../protocol/ports/trainer.js'
 import { notices } from '../../protocol/swarmfile/combinations.js'
 import { hasHeldOut } from '../../protocol/swarmfile/data-schema.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
-import {
-  isContinuation,
-  mayValidateOnTrained,
-  stageOf,
-  textLengthOf,
-} from '../../protocol/swarmfile/genesis.js'
+import { textLengthOf } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
+import { isContinuation, mayValidateOnTrained, stageOf } from '../../protocol/swarmfile/stages.js'
 import { validatesBetweenRounds } from '../../training/engine/names.js'
 import type { OpenTrainer } from '../../training/engine/threads/thread-trainer.js'
 import { ApartCheckpointer } from '../checkpoints/apart-checkpointer.js'

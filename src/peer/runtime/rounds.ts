@@ -4,15 +4,12 @@
 // contribution. Only then is it reported to the core, so a restarted worker can always offer the same bytes again. The
 // contribution is kept until its verdict is known.
 //
-// The residual is updated on the assumption that each contribution will be applied, so the next round need not wait for
-// the verdict. If a contribution is refused or expires, its change to the residual is undone.
-//
 // An aborted round is not reported and leaves the residual unchanged. An error in training or encoding fails only the
 // round, but an error in saving stops the peer.
 
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Hash, Version } from '../../base/ids.js'
-import { type Vector, type WritableVector, whileKept } from '../../base/vectors.js'
+import { type Vector, whileKept } from '../../base/vectors.js'
 import type { Assignment, Verdict } from '../../protocol/core/ledger/entries.js'
 import type { Manifest } from '../../protocol/core/messages.js'
 import type { TokenFeed } from '../../protocol/inner/token-feed.js'
@@ -30,6 +27,7 @@ import { inTurn } from './in-turn.js'
 import { Overlap, type OverlappedResult, type SliceArithmetic } from './overlap.js'
 import { Positions, type UnmergedContribution } from './positions.js'
 import { reasonOf } from './reason.js'
+import { Residuals } from './residuals.js'
 import type { StepExchange, StepExchanges } from './step-exchange.js'
 import type { TimeTracker } from './time-tracker.js'
 import type { World } from './world.js'
@@ -57,9 +55,7 @@ interface PendingContribution {
   readonly residual: Residual<Vector> | null
 }
 
-/**
- * The starting parameters of a round. With mixing, it also has their drift and the contributions that were mixed in.
- */
+/** The starting parameters of a round. With mixing, also their drift and the contributions that were mixed in. */
 interface Start {
   readonly position: Vector
   readonly drift: Float32Array | null
@@ -97,14 +93,6 @@ export interface RoundParts extends GradientEncoder {
 export class Rounds {
   /** The finished contributions that await their verdicts, oldest first. */
   readonly #pending = new Map<AssignmentId, PendingContribution>()
-  /**
-   * The accumulated compression error, assuming that all pending contributions are applied, or null if there is none.
-   */
-  #residual: Vector | null = null
-  /** A pool of buffers for residuals, each as large as the parameters, reused once no longer needed. */
-  readonly #bufferPool: WritableVector[] = []
-  /** The residual changes of rejected contributions that have yet to be undone. Their buffers must not be reused. */
-  readonly #toUndo = new Set<Residual<Vector>>()
   /** The parameters and drift after the latest round. It is null before the first round, and without mixing. */
   #mixingState: MixingState | null = null
   /** The fragment of each of this worker's applied contributions that no finished round has mixed in yet. */
@@ -121,10 +109,12 @@ export class Rounds {
   #exchange: StepExchange | null = null
 
   readonly #positions: Positions
+  readonly #residuals: Residuals
   readonly #overlap: Overlap
 
   constructor(private readonly parts: RoundParts) {
     this.#positions = new Positions(parts.world)
+    this.#residuals = new Residuals(this.#positions, parts, this.#pending)
     const trainer: Pick<Trainer, 'train' | 'cutShort'> = {
       train: (round, onStep) => parts.trainer.train(this.#exchange?.joinedBy(round) ?? round, onStep),
       cutShort: () => parts.trainer.cutShort?.(),
@@ -137,7 +127,7 @@ export class Rounds {
     for (const { manifest, payload: bytes, residual: change } of contributions) {
       this.#pending.set(manifest.assignment, { manifest, bytes, residual: change })
     }
-    this.#residual = residual
+    this.#residuals.current = residual
     if (thetaEnd && drift) this.#mixingState = { end: thetaEnd.theta, drift }
     if (takenIn !== undefined) this.#appliedFragments.set(takenIn.assignment, takenIn.fragment)
   }
@@ -228,12 +218,10 @@ export class Rounds {
     if (outcome === 'apply' && fragment !== undefined && this.#mixing > 0)
       this.#appliedFragments.set(assignment, fragment)
     const undone = outcome === 'apply' ? null : kept.residual
-    if (undone !== null) this.#toUndo.add(undone)
+    if (undone !== null) this.#residuals.markRejected(undone)
     this.#queue(async () => {
       await this.parts.records.settle(assignment, outcome ?? 'expire')
-      if (undone === null) return
-      this.#residual = await this.#residualWithout(undone)
-      this.#toUndo.delete(undone)
+      if (undone !== null) this.#residuals.markUndone(undone, await this.#residuals.without(undone))
     }).catch(this.parts.fail)
   }
 
@@ -332,7 +320,7 @@ export class Rounds {
     held.catch(() => {})
     return this.#queue(async () => {
       const theta = await held
-      const position = await this.#positions.continuedFrom(theta, this.#residual, unapplied(theta))
+      const position = await this.#positions.continuedFrom(theta, this.#residuals.current, unapplied(theta))
       if (this.#mixing === 0) return { position, drift: null, takenIn: [] }
       const takenIn = [...this.#appliedFragments.keys()]
       const taken = new Set(this.#appliedFragments.values())
@@ -350,16 +338,6 @@ export class Rounds {
     return { codec, fragment: fragmentAt(parameters, fragmentCount(this.parts.run), fragment) }
   }
 
-  /** Returns the residual with one round's change undone. The current residual is not modified. */
-  async #residualWithout(change: Residual<Vector> | null): Promise<Vector | null> {
-    const residual = this.#residual
-    if (change === null || residual === null) return residual
-    if (residual === change.after) return change.before
-    const rest = await this.#acquireBuffer(residual.length)
-    await this.#positions.undoResidualChange(residual, change, rest)
-    return rest
-  }
-
   /** Encodes, saves and reports a trained round. The residual and the mixing state change only once it is saved. */
   async #finish(
     attempt: Attempt,
@@ -371,7 +349,7 @@ export class Rounds {
   ) {
     const { id, base, fragment, head, team, stream } = assignment
     // An earlier contribution for the same assignment was never reported; this one replaces it.
-    const before = await this.#residualWithout(this.#pending.get(id)?.residual ?? null)
+    const before = await this.#residuals.without(this.#pending.get(id)?.residual ?? null)
     if (attempt.aborted) return
     const { gradient, steps, meanLoss: loss, trainMs, aheadMs, shared } = result
     // Steps ahead modify the optimizer state, so they can start before the save only if that state is not part of it.
@@ -380,7 +358,7 @@ export class Rounds {
     if (continuesEarly) this.#overlap.startStepsAhead(this.#queue(() => {}))
     const { density, feedback } = this.parts.run.compression
     const fragmentField = fragment === undefined ? {} : { fragment }
-    const into = await this.#acquireBuffer(gradient.length, before)
+    const into = await this.#residuals.acquireBuffer(gradient.length, before)
     const {
       payload,
       chunkLayout,
@@ -429,7 +407,7 @@ export class Rounds {
     } catch (error) {
       return this.parts.fail(error)
     }
-    this.#residual = after
+    this.#residuals.current = after
     this.#mixingState = mixingState
     if (start.drift !== null) for (const taken of start.takenIn) this.#appliedFragments.delete(taken)
     this.#pending.set(id, { manifest, bytes: payload, residual: change })
@@ -443,22 +421,6 @@ export class Rounds {
       type: 'trained',
       manifest: this.parts.run.inner?.split ? { ...manifest, busyMs } : manifest,
     })
-  }
-
-  /**
-   * Returns an unused buffer from the pool, or allocates a new one.
-   *
-   * @param reserved a buffer that is in use although no round refers to it yet
-   */
-  async #acquireBuffer(length: number, reserved: Vector | null = null): Promise<WritableVector> {
-    const kept = [...this.#pending.values()].flatMap(({ residual }) => residual ?? [])
-    const needed = [...kept, ...this.#toUndo].flatMap(({ before, after }) => [before, after])
-    const inUse = new Set([this.#residual, reserved, ...needed])
-    const free = this.#bufferPool.find((values) => !inUse.has(values))
-    if (free !== undefined) return free
-    const values = (await this.parts.newVector?.(length)) ?? new Float32Array(length)
-    this.#bufferPool.push(values)
-    return values
   }
 }
 

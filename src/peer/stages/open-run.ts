@@ -3,7 +3,8 @@
 import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
-import { compareStages, type Genesis, originOf, parseGenesis } from '../../protocol/swarmfile/genesis.js'
+import { type Genesis, originOf, parseGenesis } from '../../protocol/swarmfile/genesis.js'
+import { compareStages } from '../../protocol/swarmfile/stages.js'
 import type { Inbox } from '../phases/inbox.js'
 import { isSignedByFounder } from './succession.js'
 

@@ -1,6 +1,6 @@
 // Compares a run with a swarm file, without the differences that come only from the release that founded it.
 
-import { genesisDifference } from '../../protocol/swarmfile/genesis.js'
+import { genesisDifference } from '../../protocol/swarmfile/difference.js'
 
 /** Runs of earlier releases do not list these in `run.given`, even if their swarm file sets them. */
 const laterRecipeKeys = ['inner.beta1', 'inner.beta2']

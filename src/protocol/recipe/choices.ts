@@ -1,8 +1,9 @@
 // Determines which settings the recipe (`run.recipe`) chooses. A key that the user has set always takes precedence.
 
-import { type Genesis, mayValidateOnTrained } from '../swarmfile/genesis.js'
+import type { Genesis } from '../swarmfile/genesis.js'
 import { isPrivate } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
+import { mayValidateOnTrained } from '../swarmfile/stages.js'
 import type { RecipeKey } from './keys.js'
 
 /** Whether the recipe chooses the value of a key, which it does unless the user has set that key. */

@@ -3,7 +3,6 @@
 
 import * as z from 'zod'
 import { type PeerId, type RunId, runId, type Sha256 } from '../../base/ids.js'
-import { isObject } from '../../base/records.js'
 import { UserError } from '../../base/user-error.js'
 import { baseModelSchema, frozenBaseSchema } from './base-model.js'
 import { canonicalJson } from './canonical-json.js'
@@ -11,7 +10,6 @@ import { chatFactsSchema } from './data-schema.js'
 import { isLoop } from './external.js'
 import { fittedKeys } from './fitted.js'
 import { planSchema } from './plan-schema.js'
-import { isPrivate } from './private.js'
 import { runSchema } from './run-schema.js'
 import { clusterSchema } from './schema.js'
 import { stopSchema } from './stop-schema.js'
@@ -218,39 +216,6 @@ export function runIdOf(genesis: Genesis, sha256: Sha256): RunId {
 export const originOf = (genesis: Genesis, sha256: Sha256): RunId =>
   genesis.continues === undefined ? runIdOf(genesis, sha256) : runId(genesis.continues.origin)
 
-export const stageOf = ({ continues }: Pick<Genesis, 'continues'>): number => continues?.stage ?? 1
-
-type Staged = Pick<Genesis, 'continues'>
-
-/** The scope of an ordinary ticket for this run. */
-export const offerOf = ({ continues }: Staged): string | undefined => continues?.offer?.id
-
-const firstStageOf = ({ continues }: Staged): number => continues?.offer?.firstStage ?? 1
-
-/** Whether a stage goes on from the result of the one before it. */
-export const isContinuation = (genesis: Staged): boolean => stageOf(genesis) > firstStageOf(genesis)
-
-/** Whether the validation set may include examples that an earlier stage trained on. */
-export const mayValidateOnTrained = ({
-  data: { heldOutBy },
-  continues,
-  handover,
-}: Pick<Genesis, 'data' | 'continues' | 'handover'>): boolean =>
-  isContinuation({ continues }) &&
-  !handover?.isValidationUnseen &&
-  (heldOutBy === undefined || heldOutBy.isExtended === true)
-
-/** Positive if `a` comes after `b`. An earlier run stays earlier, however many stages it gets. */
-export const compareStages = (a: Staged, b: Staged): number =>
-  firstStageOf(a) - firstStageOf(b) || stageOf(a) - stageOf(b)
-
-/** Why machines that stay cannot take part in a run; null if they can. */
-export function whyNoGroup(run: Genesis['run']): string | null {
-  if (isPrivate(run)) return 'it is federated, so every machine has to bring private data'
-  if (isLoop(run) || run.model.module !== undefined) return "it needs the founder's own code on every machine"
-  return run.membership === 'open' ? 'it is open to everyone, without tickets' : null
-}
-
 /**
  * Parses a genesis received from outside.
  *
@@ -277,49 +242,3 @@ const unreadable = (why: string): UserError =>
     `the genesis of the run cannot be read (${why})`,
     'use the same version of skein on every machine of the run',
   )
-
-/**
- * Describes how two run configurations (JSON text) differ, naming each key with both values; empty if they
- * agree. If either is not JSON it says so instead of throwing, because the text may come from any peer.
- *
- * @param places the words that follow each of the two values
- */
-export function genesisDifference(
-  mine: string,
-  theirs: string,
-  places: Places = ['here', 'there'],
-  meaning: Meaning = (_, value) => value,
-): string {
-  let here: unknown
-  let there: unknown
-  try {
-    here = JSON.parse(mine)
-    there = JSON.parse(theirs)
-  } catch {
-    return mine === theirs ? '' : 'the received configuration is not valid JSON'
-  }
-  return differences(here, there, '', places, meaning).join('; ')
-}
-
-type Places = readonly [mine: string, theirs: string]
-/** What is compared of the value at a path. */
-type Meaning = (path: string, value: unknown) => unknown
-
-function differences(
-  mine: unknown,
-  theirs: unknown,
-  path: string,
-  places: Places,
-  meaning: Meaning,
-): readonly string[] {
-  if (isObject(mine) && isObject(theirs)) {
-    const keys = [...new Set([...Object.keys(mine), ...Object.keys(theirs)])].sort()
-    return keys.flatMap((key) =>
-      differences(mine[key], theirs[key], path === '' ? key : `${path}.${key}`, places, meaning),
-    )
-  }
-  if (textOf(meaning(path, mine)) === textOf(meaning(path, theirs))) return []
-  return [`${path || 'the configuration'} is ${textOf(mine)} ${places[0]} and ${textOf(theirs)} ${places[1]}`]
-}
-
-const textOf = (value: unknown): string => (value === undefined ? 'not set' : canonicalJson(value))

@@ -1,6 +1,6 @@
 // A folder of notes: what `skein data` says of it, and that stored runs still get their tokens from it.
 import assert from 'node:assert/strict'
-import { loadDataset } from '../../../src/peer/dataset/dataset.js'
+import { loadDataset } from '../../../src/peer/dataset/load-dataset.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { answer } from '../../cli/answers.js'
 import { withFiles } from '../files.js'

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { openTokens } from '../../../src/base/node/token-file.js'
 import { gpt2 } from '../../../src/data/tokenizers/gpt2.js'
-import { loadDataset } from '../../../src/peer/dataset/dataset.js'
+import { loadDataset } from '../../../src/peer/dataset/load-dataset.js'
 import { readSwarmFile } from '../../../src/peer/options/swarm-source.js'
 import { datasetFolder, jsonLines, openStream } from '../stream/streams.js'
 

@@ -1,7 +1,7 @@
 // A stored run goes on with a dataset that a new run would be refused for.
 
 import assert from 'node:assert/strict'
-import { loadDataset } from '../../../src/peer/dataset/dataset.js'
+import { loadDataset } from '../../../src/peer/dataset/load-dataset.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { withFiles } from '../../data/files.js'
 

@@ -7,13 +7,8 @@ import { generateIdentity } from '../../../src/network/identity.js'
 import { invite, Membership, type MembershipParts } from '../../../src/peer/join/membership.js'
 import { asNextStage, isSignedByFounder } from '../../../src/peer/stages/succession.js'
 import { usesLastVersion } from '../../../src/protocol/recipe/choices.js'
-import {
-  compareStages,
-  type Genesis,
-  genesisText,
-  offerOf,
-  runIdOf,
-} from '../../../src/protocol/swarmfile/genesis.js'
+import { type Genesis, genesisText, runIdOf } from '../../../src/protocol/swarmfile/genesis.js'
+import { compareStages, offerOf } from '../../../src/protocol/swarmfile/stages.js'
 import {
   certify,
   GROUP,

@@ -1,5 +1,5 @@
 import { QuadraticTask, toyFigures, toySite } from '../../../src/lab/simulator/toy-trainer.js'
-import { loadDataset } from '../../../src/peer/dataset/dataset.js'
+import { loadDataset } from '../../../src/peer/dataset/load-dataset.js'
 import { examplesOf, runFigures } from '../../../src/peer/setup.js'
 import { nonsense, withCorruptUpdates } from '../../protocol/swarm/nonsense.js'
 import { itRunsPairs } from './runs.js'

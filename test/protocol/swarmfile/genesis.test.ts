@@ -4,13 +4,8 @@ import fc from 'fast-check'
 import { peerId } from '../../../src/base/ids.js'
 import { sha256 } from '../../../src/base/node/sha256.js'
 import { canonicalJson } from '../../../src/protocol/swarmfile/canonical-json.js'
-import {
-  type Genesis,
-  genesisDifference,
-  genesisText,
-  parseGenesis,
-  runIdOf,
-} from '../../../src/protocol/swarmfile/genesis.js'
+import { genesisDifference } from '../../../src/protocol/swarmfile/difference.js'
+import { type Genesis, genesisText, parseGenesis, runIdOf } from '../../../src/protocol/swarmfile/genesis.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 
 const genesis: Genesis = {

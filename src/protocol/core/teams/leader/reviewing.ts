@@ -5,7 +5,7 @@ import type { PeerId } from '../../../../base/ids.js'
 import { mean } from '../../../../base/statistics.js'
 import { disagrees, hasStrayed, isWatched } from '../../../outer/harm.js'
 import { sharingBytes } from '../../../outer/memory.js'
-import type { StepChoice } from '../../../recipe/shared-steps.js'
+import type { Division, StepChoice } from '../../../recipe/shared-steps.js'
 import type { SharingRecord } from '../../leader-state.js'
 import { nameOf } from '../../leading/raft/proposals.js'
 import { typicalOf } from '../../leading/scheduling/round-times.js'
@@ -30,8 +30,6 @@ export function reviewSharedRound(ctx: StepContext, team: readonly JudgedPart[])
   if (reasonForPause(lead, cluster) !== null) return
   const remember = (record: SharingRecord) =>
     changeTimes(ctx, { sharing: lead.times.sharing.set(cluster, record) })
-  const namesOf = (ids: readonly PeerId[]) =>
-    new Intl.ListFormat('en-GB').format(ids.map((id) => nameOf(ctx, id)))
   const pauseFor = (reason: StepChoice, faulty: readonly PeerId[] = []) => {
     const { first, factor, most } = pauseWindows
     const windows = Math.min(most, factor * (known.pause?.windows ?? first / factor))
@@ -41,46 +39,62 @@ export function reviewSharedRound(ctx: StepContext, team: readonly JudgedPart[])
       pause: { reason, faulty, windows, until: lead.proposed.window + windows },
     })
   }
-  const lacking = parts.filter(({ part }) => part.shared?.lacksMemory).map(({ round }) => round.worker)
-  if (lacking.length > 0) {
-    if (known.pause?.reason !== 'memory')
-      warn(
-        ctx,
-        `The machines of ${cluster} take their own steps, because ${namesOf(lacking)} lacked ${Math.ceil(sharingBytes(setup.parameters) / 1e6)} MB of memory for averaging gradients. They try again later, so free that much there, or restart it with a smaller --micro-batch.`,
-      )
-    return pauseFor('memory')
-  }
-  const dissenters = [
-    ...known.dissenters,
-    isWatched(setup.run, setup.parameters) ? dissentersIn(parts) : [],
-  ].slice(-roundsJudged)
-  // An unusual shard also makes a machine disagree, but not in every round.
-  const lasting = dissenters[0].filter(
-    (id) => dissenters.filter((ids) => ids.includes(id)).length === roundsJudged,
-  )
-  const faulty = [...new Set([...corruptIn(team, parts), ...lasting])]
-  if (faulty.length > 0) {
-    warn(
-      ctx,
-      `The gradients of ${namesOf(faulty)} look corrupt. The machines of ${cluster} take their own steps for a while, so that the update of each can be checked.`,
-    )
-    return pauseFor('corrupt', faulty)
-  }
+  if (judgeMemory(ctx, cluster, parts, known).isLacking) return pauseFor('memory')
+  const latest = isWatched(setup.run, setup.parameters) ? dissentersIn(parts) : []
+  const dissenters = [...known.dissenters, latest].slice(-roundsJudged)
+  const faulty = judgeFaults(ctx, cluster, corruptIn(team, parts), dissenters)
+  if (faulty.length > 0) return pauseFor('corrupt', faulty)
   const division = divisionOf(members, lead, setup)
   if (division === null) return
+  const { isTooSlow, exchangesMs } = judgeSpeed(parts, known, division)
+  if (isTooSlow && !setup.run.inner.shareSteps) return pauseFor('slow-network')
+  remember({ ...known, dissenters, exchangesMs })
+}
+
+/** Warns if members lacked the memory for averaging, unless that was already the reason for the last break. */
+function judgeMemory(ctx: StepContext, cluster: string, parts: readonly JudgedPart[], known: SharingRecord) {
+  const lacking = parts.filter(({ part }) => part.shared?.lacksMemory).map(({ round }) => round.worker)
+  if (lacking.length > 0 && known.pause?.reason !== 'memory')
+    warn(
+      ctx,
+      `The machines of ${cluster} take their own steps, because ${namesOf(ctx, lacking)} lacked ${Math.ceil(sharingBytes(ctx.state.setup.parameters) / 1e6)} MB of memory for averaging gradients. They try again later, so free that much there, or restart it with a smaller --micro-batch.`,
+    )
+  return { isLacking: lacking.length > 0 }
+}
+
+/** The members whose gradients were corrupt now, or disagreed in each of the latest rounds. It warns of them. */
+function judgeFaults(
+  ctx: StepContext,
+  cluster: string,
+  corrupt: PeerId[],
+  dissenters: SharingRecord['dissenters'],
+) {
+  // An unusual shard also makes a machine disagree, but not in every round.
+  const persistent = dissenters[0].filter(
+    (id) => dissenters.filter((ids) => ids.includes(id)).length === roundsJudged,
+  )
+  const faulty = [...new Set([...corrupt, ...persistent])]
+  if (faulty.length > 0)
+    warn(
+      ctx,
+      `The gradients of ${namesOf(ctx, faulty)} look corrupt. The machines of ${cluster} take their own steps for a while, so that the update of each can be checked.`,
+    )
+  return faulty
+}
+
+/** What an exchange took in each of the latest rounds, and whether that is more than sharing gains. */
+function judgeSpeed(parts: readonly JudgedPart[], known: SharingRecord, division: Division) {
   const stepMs = mean(
     parts.map(({ part: { speed, shared } }) => 1000 / speed + shared!.ms / Math.max(1, shared!.steps)),
   )
   // A team that does not get together loses as much as one whose exchange takes a whole step.
-  const exchangesMs = [
-    ...known.exchangesMs,
-    stepsIn(parts) > 0 ? Math.max(0, stepMs - division.stepMs) : division.stepMs,
-  ]
-  const isTooSlow =
-    exchangesMs.length > 1 && division.speedup(typicalOf(exchangesMs.slice(-roundsJudged))) < 1
-  if (isTooSlow && !setup.run.inner.shareSteps) return pauseFor('slow-network')
-  remember({ ...known, dissenters, exchangesMs: exchangesMs.slice(-roundsJudged) })
+  const latestMs = stepsIn(parts) > 0 ? Math.max(0, stepMs - division.stepMs) : division.stepMs
+  const exchangesMs = [...known.exchangesMs, latestMs].slice(-roundsJudged)
+  return { exchangesMs, isTooSlow: exchangesMs.length > 1 && division.speedup(typicalOf(exchangesMs)) < 1 }
 }
+
+const namesOf = (ctx: StepContext, ids: readonly PeerId[]): string =>
+  new Intl.ListFormat('en-GB').format(ids.map((id) => nameOf(ctx, id)))
 
 /** The members whose gradients disagreed with those of the others. */
 function dissentersIn(parts: readonly JudgedPart[]): PeerId[] {
