@@ -46,10 +46,10 @@ export function dataManifest(
 }
 
 /** Hash of the little-endian bytes of all tokens. */
-export function nameOfTokens(parts: readonly Tokens[]): string {
-  const bytes = parts.reduce((sum, { length, BYTES_PER_ELEMENT }) => sum + length * BYTES_PER_ELEMENT, 0)
+export function nameOfTokens(splits: readonly Tokens[]): string {
+  const bytes = splits.reduce((sum, { length, BYTES_PER_ELEMENT }) => sum + length * BYTES_PER_ELEMENT, 0)
   const hasher = new ContentHasher(bytes)
-  for (const tokens of parts) {
+  for (const tokens of splits) {
     for (let start = 0; start < tokens.length; start += pieceTokens) {
       const piece = tokens.subarray(start, start + pieceTokens).slice()
       hasher.update(bytesUnder(piece))

@@ -69,7 +69,7 @@ export function summarize(corpus: Corpus, tokenizer: Tokenizer, split: Split, fi
   }
 }
 
-interface PartFacts {
+interface SampleFacts {
   readonly source: string
   readonly found: CorpusStats
   readonly bytes: number
@@ -77,9 +77,9 @@ interface PartFacts {
   readonly sample: TokenArray
 }
 
-/** Summarises a streamed dataset by the part that was read. */
-export function summarizePart(
-  { source, found, bytes, sample }: PartFacts,
+/** Summarises a streamed dataset by the sample that was read. */
+export function summarizeSample(
+  { source, found, bytes, sample }: SampleFacts,
   tokenizer: Tokenizer,
   split: Split,
   files: Files,

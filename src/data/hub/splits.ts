@@ -8,7 +8,7 @@ import { asOptions } from '../formats/pairs.js'
 import { isTokenFileName } from '../formats/token-files.js'
 import { type ChosenSplits, chooseSplits, listed, type SplitRequest } from '../splits/choose-splits.js'
 import type { Candidate } from '../splits/split-names.js'
-import { isDescription, partNamedIn } from '../splits/split-words.js'
+import { isDescription, kindNamedIn } from '../splits/split-words.js'
 
 const paths = z.union([z.string().transform((path) => [path]), z.array(z.string())])
 
@@ -173,7 +173,7 @@ function noTextIn(
   configurations: readonly Configuration[],
 ): Error {
   const message = `${dataset} has no text, JSON or Parquet${part === null ? '' : ` in ${part}`}`
-  if (part !== null && /^\w+$/.test(part) && partNamedIn(part) !== null)
+  if (part !== null && /^\w+$/.test(part) && kindNamedIn(part) !== null)
     return dataError(message, `if that is a split, use hf://${dataset} with --split ${part}`)
   const parts = subsetsOf(files, configurations)
   return dataError(

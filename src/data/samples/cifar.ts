@@ -2,7 +2,7 @@
 // then blue.
 import { dataError } from '../data-error.js'
 import type { ReadFiles, WholeFile } from './folder-files.js'
-import type { SampleParts, SampleSet } from './sample-set.js'
+import type { SampleSet, SampleSplits } from './sample-set.js'
 
 const SIDE = 32
 const CHANNELS = 3
@@ -11,7 +11,7 @@ const RECORD = 1 + CHANNELS * PLANE
 const CLASSES = 10
 
 /** Reads CIFAR-10 from a folder; null if it has none of the batch files. */
-export async function cifar(folder: string, read: ReadFiles): Promise<SampleParts | null> {
+export async function cifar(folder: string, read: ReadFiles): Promise<SampleSplits | null> {
   const batches = await read(/^data_batch_\d+\.bin$/)
   const tests = await read(/^test_batch\.bin$/)
   if (batches.length === 0 && tests.length === 0) return null

@@ -1,6 +1,6 @@
 // Small generated images for tests and trials: eight patterns with random positions, sizes and shades of grey.
 import { randomStream } from '../../base/random-stream.js'
-import type { SampleParts } from './sample-set.js'
+import type { SampleSplits } from './sample-set.js'
 
 const SIDE = 16
 const COUNT = 4096
@@ -25,7 +25,7 @@ const patterns: readonly Pattern[] = [
 ]
 
 /** The images depend only on the seed, not on the machine. */
-export function drawnImages(seed = 1): SampleParts {
+export function drawnImages(seed = 1): SampleSplits {
   const write = (index: number, record: Uint8Array) => {
     const uniform = randomStream(seed, index)
     const between = (low: number, high: number) => low + uniform() * (high - low)

@@ -2,12 +2,12 @@
 // one byte per value.
 import { dataError } from '../data-error.js'
 import type { ReadFiles, WholeFile } from './folder-files.js'
-import type { SampleParts, SampleSet } from './sample-set.js'
+import type { SampleSet, SampleSplits } from './sample-set.js'
 
 /** Magic numbers for unsigned bytes; the last byte is the number of dimensions. */
 const MAGIC = { images: 0x0803, labels: 0x0801 } as const
 
-interface Part {
+interface Split {
   /** Height and width. */
   readonly shape: readonly number[]
   readonly labels: Uint8Array
@@ -15,10 +15,10 @@ interface Part {
 }
 
 /** Reads the images and labels in a folder; null if it has no idx training files. */
-export async function idxImages(folder: string, read: ReadFiles): Promise<SampleParts | null> {
-  const train = await partOf(folder, 'train', read)
+export async function idxImages(folder: string, read: ReadFiles): Promise<SampleSplits | null> {
+  const train = await splitOf(folder, 'train', read)
   if (train === null) return null
-  const test = (await partOf(folder, 't10k', read)) ?? (await partOf(folder, 'test', read))
+  const test = (await splitOf(folder, 't10k', read)) ?? (await splitOf(folder, 'test', read))
   if (test !== null && String(test.shape) !== String(train.shape))
     throw dataError(
       `${folder} has training images of ${train.shape.join(' x ')}, but test images of ${test.shape.join(' x ')}`,
@@ -35,7 +35,7 @@ export async function idxImages(folder: string, read: ReadFiles): Promise<Sample
   }
 }
 
-async function partOf(folder: string, name: string, read: ReadFiles): Promise<Part | null> {
+async function splitOf(folder: string, name: string, read: ReadFiles): Promise<Split | null> {
   const [images] = await read(new RegExp(`^${name}-images[-.]idx3-ubyte$`))
   const [labels] = await read(new RegExp(`^${name}-labels[-.]idx1-ubyte$`))
   if (images === undefined && labels === undefined) return null

@@ -2,7 +2,7 @@
 // directions. This is the task of the toy example published with arXiv 2401.09135, on which asynchronous
 // Nesterov momentum fails as it does on text.
 import { fillNormal, randomStream } from '../../base/random-stream.js'
-import type { SampleParts } from './sample-set.js'
+import type { SampleSplits } from './sample-set.js'
 
 export interface Mixture {
   readonly points: number
@@ -34,7 +34,7 @@ const MIDDLE = 127.5
 const TABLE = 2 ** 16
 
 /** The points depend only on the seed, not on the machine. */
-export function gaussianMixture({ points, dimensions }: Mixture, seed = 1): SampleParts {
+export function gaussianMixture({ points, dimensions }: Mixture, seed = 1): SampleSplits {
   const normal = new Float32Array(TABLE)
   fillNormal(normal, DEVIATION, seed, 0)
   const centres = Array.from({ length: CLASSES * GAUSSIANS }, (_, i) => direction(dimensions, seed, i + 1))

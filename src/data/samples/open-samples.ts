@@ -9,7 +9,7 @@ import { drawnImages } from './drawn-images.js'
 import { filesOf } from './folder-files.js'
 import { idxImages } from './idx.js'
 import { gaussianMixture, publishedMixture, smallMixture } from './mixture.js'
-import { type SampleParts, splitSamples, testSamples } from './sample-set.js'
+import { type SampleSplits, splitSamples, testSamples } from './sample-set.js'
 import { scatteredPoints } from './scattered-points.js'
 
 /**
@@ -21,7 +21,7 @@ export async function openSamples(
   model: ModelChoice,
   corpus: string,
 ): Promise<SplitInMemory<Uint16Array>> {
-  return splitSamples(await partsOf(model, corpus), heldOut)
+  return splitSamples(await splitsOf(model, corpus), heldOut)
 }
 
 /**
@@ -32,12 +32,12 @@ export async function openSamples(
 export const openTestSamples = async (
   model: ModelChoice,
   corpus: string,
-): Promise<SplitInMemory<Uint16Array>> => testSamples(await partsOf(model, corpus))
+): Promise<SplitInMemory<Uint16Array>> => testSamples(await splitsOf(model, corpus))
 
-const partsOf = async (model: ModelChoice, corpus: string): Promise<SampleParts> =>
+const splitsOf = async (model: ModelChoice, corpus: string): Promise<SampleSplits> =>
   corpus === builtinName ? made(model) : openImages(corpus)
 
-function made({ kind, preset }: ModelChoice): SampleParts {
+function made({ kind, preset }: ModelChoice): SampleSplits {
   if (kind === 'resnet') return drawnImages()
   if (kind === 'quadratic') return scatteredPoints()
   return gaussianMixture(preset === 'paper-33m' ? publishedMixture : smallMixture)
@@ -48,10 +48,10 @@ function made({ kind, preset }: ModelChoice): SampleParts {
  *
  * @throws UserError that says what is missing
  */
-async function openImages(folder: string): Promise<SampleParts> {
+async function openImages(folder: string): Promise<SampleSplits> {
   const read = await filesOf(folder)
-  const parts = (await cifar(folder, read)) ?? (await idxImages(folder, read))
-  if (parts !== null) return parts
+  const splits = (await cifar(folder, read)) ?? (await idxImages(folder, read))
+  if (splits !== null) return splits
   throw dataError(
     `${folder} contains no images that skein can read`,
     'give a folder with the binary version of CIFAR-10 (data_batch_1.bin, ...) or with files of MNIST (train-images-idx3-ubyte and train-labels-idx1-ubyte, also gzipped)',

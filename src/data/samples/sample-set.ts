@@ -11,7 +11,7 @@ export interface SampleSet {
   write(index: number, record: Uint8Array): void
 }
 
-export interface SampleParts {
+export interface SampleSplits {
   /** The shape of one sample, such as the height, width and channels of an image. */
   readonly shape: readonly number[]
   readonly classes: number
@@ -22,7 +22,7 @@ export interface SampleParts {
 
 /** Holds out the test set or, without one, a share of the samples, spread evenly. With a share of 0, neither. */
 export async function splitSamples(
-  { shape, classes, train, test }: SampleParts,
+  { shape, classes, train, test }: SampleSplits,
   heldOut: number,
 ): Promise<SplitInMemory<Uint16Array>> {
   const isHeldOut = (index: number) => Math.floor((index + 1) * heldOut) > Math.floor(index * heldOut)
@@ -48,7 +48,7 @@ export async function testSamples({
   classes,
   train,
   test,
-}: SampleParts): Promise<SplitInMemory<Uint16Array>> {
+}: SampleSplits): Promise<SplitInMemory<Uint16Array>> {
   const heldOut = await recorded(test ?? train, elements(shape) + 1)
   return { train: new Uint16Array(), heldOut, vocabulary: classes, sample: shape }
 }

@@ -1,7 +1,7 @@
 // Points scattered around a centre, which minimises the loss of the quadratic. Shards contain different
 // points, so that workers pull in different directions; so do batches, so that gradients are noisy.
 import { hash32 } from '../../base/random.js'
-import type { SampleParts } from './sample-set.js'
+import type { SampleSplits } from './sample-set.js'
 
 const DIMENSIONS = 128
 /** Number of distinct points, and of consecutive samples of each. */
@@ -20,7 +20,7 @@ const sign = (...counters: readonly number[]): number => (hash32(...counters) & 
  * Points that are equal on every machine. Their second half mirrors the first, so that their mean is exactly
  * the centre.
  */
-export function scatteredPoints(): SampleParts {
+export function scatteredPoints(): SampleSplits {
   const write = (index: number, record: Uint8Array) => {
     const point = Math.floor(index / EACH)
     const half = POINTS / 2

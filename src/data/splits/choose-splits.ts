@@ -4,7 +4,7 @@ import type { DataLayout } from '../../protocol/swarmfile/data-layout.js'
 import { dataError } from '../data-error.js'
 import { asOptions } from '../formats/pairs.js'
 import { type Candidate, parseSplit, type SplitName, stemOf, withSplits } from './split-names.js'
-import { partForWord } from './split-words.js'
+import { kindForWord } from './split-words.js'
 
 export interface SplitRequest extends Pick<DataLayout, 'subset' | 'split' | 'validationSplit'> {
   /** Set if nothing is trained: `split` then names what to evaluate on. */
@@ -55,7 +55,7 @@ export function chooseSplits<File>(
   return { train: filesOf(train), heldOut: filesOf(heldOut), unused }
 }
 
-const isTestData = ({ part }: SplitName): boolean => part === 'validation' || part === 'test'
+const isTestData = ({ kind }: SplitName): boolean => kind === 'validation' || kind === 'test'
 /** Whether a split is for SFT. `train_prefs` and `train_gen` repeat the examples of `train_sft` for other methods. */
 const isSupervised = ({ variant }: SplitName): boolean => variant === '* sft'
 const filesOf = <File>(some: Members<File>): readonly File[] => [...new Set(some.map(({ file }) => file))]
@@ -93,9 +93,9 @@ function named<File>(
       all,
       ({ name }) => name.trim().toLowerCase() === wanted,
       ({ path }) => stemOf(posix.basename(path)).toLowerCase() === wanted,
-      (one) => isSupervised(one) && one.part === partForWord(wanted),
-      ({ part }) => part !== null && part === partForWord(wanted),
-      ({ part }) => part === null && wanted === 'train',
+      (one) => isSupervised(one) && one.kind === kindForWord(wanted),
+      ({ kind }) => kind !== null && kind === kindForWord(wanted),
+      ({ kind }) => kind === null && wanted === 'train',
     )
   const [whole, ...each] = requestedNames(value)
   const names = called(whole).length > 0 ? [whole] : each
@@ -111,8 +111,8 @@ function named<File>(
 
 function usualTraining<File>(all: Members<File>, place: string): Members<File> {
   const open = without(all, all.filter(isTestData))
-  if (open.length === 0) return all.filter(({ part }) => part === parseSplit(place).part)
-  const marked = open.filter(({ part }) => part === 'train')
+  if (open.length === 0) return all.filter(({ kind }) => kind === parseSplit(place).kind)
+  const marked = open.filter(({ kind }) => kind === 'train')
   const isPlain = ({ variant }: SplitName) => variant === '*'
   // A `train.csv` among notes, or a `staff training.csv` among tables, is no reason to skip the rest.
   const isOfRecords = 2 * all.filter(({ hasRecords }) => hasRecords).length >= all.length
@@ -123,8 +123,8 @@ function usualTraining<File>(all: Members<File>, place: string): Members<File> {
 
 /** Chooses the default validation split. If there are several training splits, `test_sft` goes with `train_sft`. */
 function usualValidation<File>(rest: Members<File>, train: Members<File>): Members<File> {
-  const splits = firstOf(rest, ({ part }) => part === 'validation', isTestData)
-  if (!rest.some(({ part }) => part === 'train')) return splits
+  const splits = firstOf(rest, ({ kind }) => kind === 'validation', isTestData)
+  if (!rest.some(({ kind }) => kind === 'train')) return splits
   const variants = new Set(train.map(({ variant }) => variant))
   return firstOf(splits, ({ variant }) => variants.has(variant), isTestData)
 }
@@ -135,7 +135,7 @@ function noTrainingSplit<File>(dataset: string, rest: Members<File>): Error {
       `${dataset} has nothing to train on besides its validation split`,
       'leave out --validation-split; a part of the data is then held out',
     )
-  const { name } = rest.find(({ part }) => part !== 'test') ?? rest[0]
+  const { name } = rest.find(({ kind }) => kind !== 'test') ?? rest[0]
   return dataError(
     `${dataset} has no training split, only data that is named as a test or validation set: ${listed(namesOf(rest))}`,
     `to train on such a split all the same, name it: ${asOptions({ split: name })}`,

@@ -91,7 +91,7 @@ async function cardOf(readme: DataFile | undefined): Promise<unknown> {
 
 /** Finds `train.csv` beside `train.parquet`, which would repeat every example. */
 function inOtherFormats(candidates: readonly Candidate<DataFile>[]): ReadonlySet<DataFile> {
-  const splits = candidates.filter(({ file, path }) => hasRecords(file) && parseSplit(path).part !== null)
+  const splits = candidates.filter(({ file, path }) => hasRecords(file) && parseSplit(path).kind !== null)
   const preferred = new Map<string, DataFile>()
   const copies = new Set<DataFile>()
   for (const { file, path } of splits.sort((a, b) => rankOf(a.file) - rankOf(b.file))) {
@@ -111,6 +111,6 @@ async function sheetsAsSplits(file: DataFile, requested: readonly string[], isAl
   const visible = sheets.filter(({ isHidden }) => !isHidden)
   if (isAlone && requested.length > 0 && visible.length > 0) return sheets
   if (isAlone && visible.length === 1) return []
-  const isSplit = (name: string) => parseSplit(name).part !== null || requested.includes(name.toLowerCase())
+  const isSplit = (name: string) => parseSplit(name).kind !== null || requested.includes(name.toLowerCase())
   return visible.some(({ name }) => isSplit(name)) ? sheets : []
 }

@@ -1,6 +1,6 @@
 // Tells from the path of a file which split of a dataset it belongs to.
 import { decompressedName } from '../formats/bytes.js'
-import { type Part, partForWord } from './split-words.js'
+import { kindForWord, type SplitKind } from './split-words.js'
 
 export interface Candidate<File> {
   readonly file: File
@@ -16,7 +16,7 @@ export interface SplitName {
   /** As `--split` takes it. */
   readonly name: string
   /** What the split is for; null if its name does not say. */
-  readonly part: Part | null
+  readonly kind: SplitKind | null
   /** The words around the one that says so: `* sft` for both `train_sft` and `test_sft`, and `*` for `train`. */
   readonly variant: string
 }
@@ -25,9 +25,9 @@ export interface SplitName {
 export function parseSplit(name: string): SplitName {
   const spaced = name.replace(/(\p{Ll})(\p{Lu})/gu, '$1 $2').toLowerCase()
   const words: readonly string[] = spaced.match(/[\p{L}\p{M}]+|\d+/gu) ?? []
-  const parts = words.map((word) => partForWord(word.replace(/(set|data|dataset)$/, '')))
-  const at = parts.findLastIndex((part) => part !== null)
-  return { name, part: parts[at] ?? null, variant: words.map((word, i) => (i === at ? '*' : word)).join(' ') }
+  const kinds = words.map((word) => kindForWord(word.replace(/(set|data|dataset)$/, '')))
+  const at = kinds.findLastIndex((kind) => kind !== null)
+  return { name, kind: kinds[at] ?? null, variant: words.map((word, i) => (i === at ? '*' : word)).join(' ') }
 }
 
 const shardNumber = /[-_.]\d+-of-\d+.*$/
@@ -38,14 +38,14 @@ export const isShard = (path: string): boolean => shardNumber.test(path)
 export const stemOf = (name: string): string =>
   decompressedName(name)
     .replace(shardNumber, '')
-    .replace(/\.([a-z]\w*)$/i, (extension, word) => (partForWord(word) === null ? '' : extension))
+    .replace(/\.([a-z]\w*)$/i, (extension, word) => (kindForWord(word) === null ? '' : extension))
 
 /** The names along a path. `train_1` and `train.en` are files of the split `train`. */
 const namesIn = (path: string): readonly SplitName[] =>
   path.split('/').map((segment) => {
     const bare = parseSplit(segment.replace(/(\.|[-_ ]?\d).*$/, ''))
     const whole = parseSplit(stemOf(segment))
-    return bare.variant === '*' && bare.part === whole.part ? bare : whole
+    return bare.variant === '*' && bare.kind === whole.kind ? bare : whole
   })
 
 const withoutNumbers = (variant: string): string => variant.replace(/ \d+|\d+ /g, '')
@@ -56,7 +56,7 @@ export function withSplits<File>(
 ): readonly (Candidate<File> & SplitName)[] {
   const names = files.map(({ path }) => namesIn(path))
   const trained = new Set(
-    names.flat().flatMap(({ part, variant }) => (part === 'train' ? [withoutNumbers(variant)] : [])),
+    names.flat().flatMap(({ kind, variant }) => (kind === 'train' ? [withoutNumbers(variant)] : [])),
   )
   // Tells a split's name from a title: `wiki.test` beside `wiki.train`, or `test_matched` beside `train`.
   const isNoTitle = ({ name, variant }: SplitName) =>
@@ -65,12 +65,12 @@ export function withSplits<File>(
     (!name.includes(' ') && trained.has(withoutNumbers(variant).replace(/\*.*/, '*')))
   return files.map((file, i) => {
     if (file.declared !== undefined) return { ...file, ...parseSplit(file.declared) }
-    const marked = names[i].filter((one) => one.part !== null && (file.hasRecords || isNoTitle(one)))
+    const marked = names[i].filter((one) => one.kind !== null && (file.hasRecords || isNoTitle(one)))
     // `test/The train.txt` is test data all the same.
-    const isWeak = ({ part, variant }: SplitName) => !file.hasRecords && part === 'train' && variant !== '*'
+    const isWeak = ({ kind, variant }: SplitName) => !file.hasRecords && kind === 'train' && variant !== '*'
     const split = marked.findLast((one) => !isWeak(one)) ?? marked.at(-1)
     // Libraries save a split as `unsupervised/data-00000-of-00001.arrow` or `unsupervised/0000.parquet`.
     const other = names[i].findLast(({ name }) => !/^(data|\d+)$/.test(name)) ?? names[i].at(-1)!
-    return { ...file, ...(split ?? { ...other, part: null }) }
+    return { ...file, ...(split ?? { ...other, kind: null }) }
   })
 }

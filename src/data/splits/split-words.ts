@@ -1,22 +1,22 @@
-// The words that name the parts of a dataset.
+// The words that say what a split of a dataset is for.
 
-export type Part = 'train' | 'validation' | 'test'
+export type SplitKind = 'train' | 'validation' | 'test'
 
-const words: Readonly<Record<Part, readonly string[]>> = {
+const words: Readonly<Record<SplitKind, readonly string[]>> = {
   train: ['train', 'training'],
   validation: ['validation', 'valid', 'val', 'dev'],
   test: ['test', 'testing', 'eval', 'evaluation'],
 }
-const parts = Object.keys(words) as readonly Part[]
-export const partForWord = (word: string): Part | null =>
-  parts.find((part) => words[part].includes(word)) ?? null
+const kinds = Object.keys(words) as readonly SplitKind[]
+export const kindForWord = (word: string): SplitKind | null =>
+  kinds.find((kind) => words[kind].includes(word)) ?? null
 
 /** The split that a path names last, as in `en/c4-validation.00000-of-00008.json.gz`; null if it names none. */
-export const partNamedIn = (path: string): Part | null =>
+export const kindNamedIn = (path: string): SplitKind | null =>
   path
     .toLowerCase()
     .split(/[^a-z]+/)
-    .reduce<Part | null>((before, word) => partForWord(word) ?? before, null)
+    .reduce<SplitKind | null>((before, word) => kindForWord(word) ?? before, null)
 
 /** Whether a file only describes the data next to it. */
 export const isDescription = (path: string): boolean =>

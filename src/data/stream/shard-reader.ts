@@ -77,46 +77,65 @@ class OpenSection {
   }
 }
 
-class SourceReader {
+/** Where a source stands in a shard. */
+interface SourcePosition {
   /** How often it has come to the end of a shard's sections. */
-  passes: number
+  readonly passes: number
   /** The index of the next section to open. */
-  #unopened: number
+  readonly unopened: number
   /** The place in the current passage up to which it is in earlier blocks. */
+  readonly offset: number
+  /** The open sections, each with its next passage. The first has its turn. */
+  readonly open: readonly Pick<OpenSection, 'index' | 'passage'>[]
+}
+
+/** The position of each source, from the `places` of their readers. One that is missing stands at its beginning. */
+function positionsIn({ places }: Cursor, sources: number): readonly SourcePosition[] {
+  // Each destructuring takes the next numbers from this iterator.
+  const numbers = places.values()
+  return Array.from({ length: sources }, () => {
+    const [passes = 0, unopened = 0, offset = 0, count = 0] = numbers
+    const open = Array.from({ length: Math.min(count, openSections) }).flatMap(() => {
+      const [index, passage] = numbers
+      return index === undefined ? [] : { index, passage }
+    })
+    return { passes, unopened, offset, open }
+  })
+}
+
+class SourceReader {
+  passes: number
+  #unopened: number
   #offset: number
-  /** The first has its turn. */
   readonly #open: OpenSection[] = []
 
-  /** @param places as `places` returns them; its own are removed */
   constructor(
     private readonly source: StreamedSource,
     private readonly shard: number,
-    places: number[],
+    { passes, unopened, offset, open }: SourcePosition,
   ) {
-    const [passes = 0, unopened = 0, offset = 0, open = 0] = places.splice(0, 4)
     ;[this.passes, this.#unopened, this.#offset] = [passes, unopened, offset]
-    for (let i = 0; i < Math.min(open, openSections); i++) {
-      const [index, passage] = places.splice(0, 2)
+    for (const { index, passage } of open)
       if (index < this.#sections.length)
         this.#open.push(new OpenSection(source, this.#sections[index], index, passage))
-    }
   }
 
+  /** Its position as numbers, the form in which a cursor is stored and sent. */
   get places(): readonly number[] {
     const open = this.#open.flatMap(({ index, passage }) => [index, passage])
     return [this.passes, this.#unopened, this.#offset, this.#open.length, ...open]
   }
 
   /** @throws UserError if none of the files gives any tokens */
-  async fill(part: Filling): Promise<void> {
+  async fill(filling: Filling): Promise<void> {
     let passesAtLastToken = this.passes
-    while (!part.isFull) {
+    while (!filling.isFull) {
       if (this.passes - passesAtLastToken > this.source.sections.length) throw nothingReadable()
       const turn = this.#turn()
       const tokens = await turn?.tokens()
-      const { taken } = part
-      const rest = tokens === undefined ? null : part.take(tokens, this.#offset)
-      if (part.taken > taken) passesAtLastToken = this.passes
+      const { taken } = filling
+      const rest = tokens === undefined ? null : filling.take(tokens, this.#offset)
+      if (filling.taken > taken) passesAtLastToken = this.passes
       this.#offset = rest ?? 0
       if (rest !== null) continue
       this.#open.shift()
@@ -154,15 +173,15 @@ const nothingReadable = (): Error =>
 class TextFilling implements Filling {
   taken = 0
 
-  constructor(private readonly part: TokenArray) {}
+  constructor(private readonly tokens: TokenArray) {}
 
   get isFull(): boolean {
-    return this.taken === this.part.length
+    return this.taken === this.tokens.length
   }
 
   take(passage: TokenArray, from: number): number | null {
-    const fitting = passage.subarray(from, from + this.part.length - this.taken)
-    this.part.set(fitting, this.taken)
+    const fitting = passage.subarray(from, from + this.tokens.length - this.taken)
+    this.tokens.set(fitting, this.taken)
     this.taken += fitting.length
     return from + fitting.length < passage.length ? from + fitting.length : null
   }
@@ -180,10 +199,9 @@ export class ShardReader {
   /** @throws UserError if nothing can be read */
   async read(shard: number, cursor: Cursor): Promise<Block> {
     const keyOf = ({ places }: Cursor) => `${shard} ${places}`
-    const places = [...cursor.places]
     const readers =
       this.#standing.get(keyOf(cursor)) ??
-      this.sources.map((source) => new SourceReader(source, shard, places))
+      positionsIn(cursor, this.sources.length).map((at, i) => new SourceReader(this.sources[i], shard, at))
     this.#standing.delete(keyOf(cursor))
     const tokens = await this.#filled(readers)
     const next = { block: cursor.block + 1, places: readers.flatMap((reader) => reader.places) }

@@ -5,7 +5,7 @@ import type { InnerState, Round, Trainer } from '../../protocol/ports/trainer.js
 import type { SimulatedTask, TrainedRound, Validation } from './task.js'
 
 export class RealTask implements SimulatedTask {
-  readonly takesHalves = true
+  readonly takesHalfSteps = true
   /** The latest operation; the engine can only do one at a time. */
   #last: Promise<unknown> = Promise.resolve()
 

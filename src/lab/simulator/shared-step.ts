@@ -30,11 +30,11 @@ export async function takeSharedStep(
 ): Promise<SharedStep> {
   if (plan === undefined) throw new Error('only a round with a plan can be shared')
   const step = truncateRound(remainderOfRound({ ...round, plan }, taken), 1)
-  const half = (which: Round['half']) =>
-    computed(task.train(theta, task.takesHalves ? { ...step, half: which } : step, inner, worker))
-  const own = await half('gradient')
+  const takeHalf = (which: Round['halfStep']) =>
+    computed(task.train(theta, task.takesHalfSteps ? { ...step, halfStep: which } : step, inner, worker))
+  const own = await takeHalf('gradient')
   const { gradient: values, loss, targets = batchShareOf(step) / shareUnit } = own
   const isLast = await average({ values, norm: Math.sqrt(sumOfSquares(values)), targets })
-  const updated = task.takesHalves ? await half(values) : own
+  const updated = task.takesHalfSteps ? await takeHalf(values) : own
   return { theta: subtract(theta, updated.gradient), inner: updated.inner ?? null, loss, isLast }
 }

@@ -43,8 +43,8 @@ export type Validation = Pick<Evaluation, 'loss' | 'accuracy'>
 export interface SimulatedTask {
   /** Length of theta. */
   readonly dimensions: number
-  /** Whether it can take half a step (`Round.half`). If not, a team averages the updates of whole steps, as with SGD. */
-  readonly takesHalves?: boolean
+  /** Whether it can take half a step (`Round.halfStep`). If not, a team averages the updates of whole steps, as with SGD. */
+  readonly takesHalfSteps?: boolean
   /** The initial parameters, which are the same for every call. */
   initial(): Float32Array
   /** Takes the local steps of a round, without modifying `theta`. Rejects if a result is not finite. */

@@ -141,9 +141,9 @@ async function make(
   { note, folder }: { readonly note: string; readonly folder: string },
 ): Promise<CachedText> {
   const corpus: Corpus = await readCorpus(source, data, listener)
-  const part = `${note}.part`
+  const unfinished = `${note}.part`
   try {
-    const writer = await TokenWriter.open(part)
+    const writer = await TokenWriter.open(unfinished)
     let split: Awaited<ReturnType<typeof splitInto<Awaited<ReturnType<TokenWriter['write']>>>>>
     try {
       split = await splitInto(
@@ -157,10 +157,10 @@ async function make(
       await writer.close()
     }
     const { train, heldOut } = split
-    const content = await nameOfFile(part)
+    const content = await nameOfFile(unfinished)
     const look = summarize(corpus, tokenizer, split, source)
     const path = fileOf(folder, content)
-    await moveFile(part, path)
+    await moveFile(unfinished, path)
     const known: Noted = {
       content,
       look,
@@ -173,7 +173,7 @@ async function make(
     await writeFileAtomically(note, [new TextEncoder().encode(JSON.stringify(known))])
     return keptIn(path, known, tokenizer)
   } finally {
-    await rm(part, { force: true })
+    await rm(unfinished, { force: true })
   }
 }
 

@@ -53,8 +53,8 @@ export async function corpusFromMembers(wanted: CorpusFetch): Promise<TokenSplit
     return corpusFileFromMembers(wanted)
   const bytes = await storedOrFetched(wanted, content, trainTokens + heldOutTokens)
   const heldOutAt = trainTokens * bytesOfToken(isWide)
-  const [train, heldOut] = [bytes.subarray(0, heldOutAt), bytes.subarray(heldOutAt)].map((part) =>
-    onSharedMemory(part, isWide),
+  const [train, heldOut] = [bytes.subarray(0, heldOutAt), bytes.subarray(heldOutAt)].map((split) =>
+    onSharedMemory(split, isWide),
   )
   return { train, heldOut, vocabulary, ...(sample !== undefined && { sample }) }
 }
@@ -280,10 +280,10 @@ function contentOf([train, heldOut]: readonly Tokens[]): BulkContent {
 }
 
 /** Copies to ordinary memory, because hash functions do not accept shared memory. */
-function bytesOf(parts: readonly TokenArray[]): Uint8Array {
-  const all = new Uint8Array(parts.reduce((sum, { byteLength }) => sum + byteLength, 0))
+function bytesOf(splits: readonly TokenArray[]): Uint8Array {
+  const all = new Uint8Array(splits.reduce((sum, { byteLength }) => sum + byteLength, 0))
   let at = 0
-  for (const { buffer, byteOffset, byteLength } of parts) {
+  for (const { buffer, byteOffset, byteLength } of splits) {
     all.set(new Uint8Array(buffer, byteOffset, byteLength), at)
     at += byteLength
   }

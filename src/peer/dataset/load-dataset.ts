@@ -85,8 +85,8 @@ async function readDataset(
     return { tokens: samples, tokenizer: null, manifest: dataManifest(samples, null), source }
   }
   const tokenizer = await openRunTokenizer(data)
-  const parts = { heldOut: data.heldOut, shards: data.shards, context: predictionsOf(model) }
-  if (corpus === builtinName) return builtinDataset(tokenizer, parts, listener)
+  const splitting = { heldOut: data.heldOut, shards: data.shards, context: predictionsOf(model) }
+  if (corpus === builtinName) return builtinDataset(tokenizer, splitting, listener)
   const sources: FoundSource[] = []
   const named = mayStream && !existsSync(corpus) ? sourcesOf(corpus) : [{ corpus, weight: 1 }]
   for (const source of named) {
@@ -104,14 +104,14 @@ async function readDataset(
     if (streamed !== null) return streamed
   }
   if (isLarge(files.train)) {
-    const options = { ...parts, data: { ...data, corpus }, tokenizer }
+    const options = { ...splitting, data: { ...data, corpus }, tokenizer }
     const { tokens, content, look } = await cachedText(files, options, listener, texts)
     listener.found?.(look)
     const manifest = ofFiles(dataManifest(tokens, tokenizer, content), files)
     return { tokens, tokenizer, manifest, source: corpus }
   }
   const opened = await readCorpus(files, { ...data, corpus }, listener)
-  const tokens = await splitCorpus(opened, tokenizer, parts, listener.tokenizing)
+  const tokens = await splitCorpus(opened, tokenizer, splitting, listener.tokenizing)
   listener.found?.(summarize(opened, tokenizer, tokens, files))
   return { tokens, tokenizer, manifest: ofFiles(dataManifest(tokens, tokenizer), files), source: corpus }
 }
@@ -119,12 +119,12 @@ async function readDataset(
 /** Every piece of the built-in text is encoded like the start of a text. Its manifest has a stamp if there is a BOS. */
 async function builtinDataset(
   given: Tokenizer,
-  parts: SplitOptions,
+  splitting: SplitOptions,
   listener: CorpusListener,
 ): Promise<Dataset> {
   const tokenizer = overrideTokenizer(given, { encode: (text) => given.encode(text) })
   const corpus = builtinCorpus()
-  const tokens = await splitCorpus(corpus, tokenizer, parts, listener.tokenizing)
+  const tokens = await splitCorpus(corpus, tokenizer, splitting, listener.tokenizing)
   const manifest = {
     ...dataManifest(tokens, tokenizer),
     ...(given.startOfText !== undefined && { rules: 8 }),

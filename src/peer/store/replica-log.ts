@@ -7,7 +7,7 @@ import type { Entry } from '../../protocol/core/ledger/entries.js'
 import type { LogPoint } from '../../protocol/core/messages.js'
 import { Journal, journalDamaged, type TornTail } from './journal.js'
 import { frameOffset } from './journal-format.js'
-import { type Part, partsOf, recordOf } from './replica-records.js'
+import { type Piece, piecesOf, recordOf } from './replica-records.js'
 
 /** Encodes ledger entries. `decode` throws if the bytes are not an entry. */
 export interface EntryCodec {
@@ -67,8 +67,8 @@ export class ReplicaLog {
     const kept = entries.map((entry) => ({ entry, bytes: this.codec.encode(entry) }))
     this.contents.put(kept)
     if (hard !== null) this.contents.hard = hard
-    const parts: Part[] = kept.map(({ bytes }) => ({ kind: 'entry', bytes }))
-    await this.journal.append([recordOf(hard === null ? parts : [{ kind: 'hard', hard }, ...parts])])
+    const pieces: Piece[] = kept.map(({ bytes }) => ({ kind: 'entry', bytes }))
+    await this.journal.append([recordOf(hard === null ? pieces : [{ kind: 'hard', hard }, ...pieces])])
   }
 
   /**
@@ -165,7 +165,7 @@ function replay(path: string, records: readonly Uint8Array[], codec: EntryCodec)
   const contents = new Contents()
   for (const [number, record] of records.entries()) {
     try {
-      for (const part of partsOf(record)) take(contents, part, codec)
+      for (const piece of piecesOf(record)) take(contents, piece, codec)
     } catch (error) {
       throw journalDamaged(path, frameOffset(records, number), (error as Error).message)
     }
@@ -173,18 +173,18 @@ function replay(path: string, records: readonly Uint8Array[], codec: EntryCodec)
   return contents
 }
 
-function take(contents: Contents, part: Part, codec: EntryCodec): void {
-  switch (part.kind) {
+function take(contents: Contents, piece: Piece, codec: EntryCodec): void {
+  switch (piece.kind) {
     case 'hard':
-      contents.hard = part.hard
+      contents.hard = piece.hard
       break
     case 'entry':
-      contents.put([{ entry: codec.decode(part.bytes), bytes: part.bytes }])
+      contents.put([{ entry: codec.decode(piece.bytes), bytes: piece.bytes }])
       break
     case 'base':
-      contents.beginAfter(part.base)
+      contents.beginAfter(piece.base)
       break
     default:
-      part satisfies never
+      piece satisfies never
   }
 }

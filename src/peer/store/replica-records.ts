@@ -1,56 +1,56 @@
-// Encodes the records of a replica's log. A record is a list of parts, each with a tag, a length and content.
+// Encodes the records of a replica's log. A record is a list of pieces, each with a tag, a length and content.
 // Whatever has to become durable together goes into one record, so a crash keeps all or none of it.
 import type { HardState } from '../../protocol/core/events.js'
 import type { LogPoint } from '../../protocol/core/messages.js'
 
 /** The bytes of a ledger entry come from its codec. */
-export type Part =
+export type Piece =
   | { readonly kind: 'hard'; readonly hard: HardState }
   | { readonly kind: 'entry'; readonly bytes: Uint8Array }
   | { readonly kind: 'base'; readonly base: LogPoint }
 
-const tags: Readonly<Record<Part['kind'], number>> = { hard: 1, entry: 2, base: 3 }
+const tags: Readonly<Record<Piece['kind'], number>> = { hard: 1, entry: 2, base: 3 }
 /** The tag and the content's length. */
-const partHeaderBytes = 5
+const pieceHeaderBytes = 5
 
-export function recordOf(parts: readonly Part[]): Uint8Array {
+export function recordOf(pieces: readonly Piece[]): Uint8Array {
   return Buffer.concat(
-    parts.flatMap((part) => {
-      const content = contentOf(part)
-      const header = new Uint8Array(partHeaderBytes)
-      header[0] = tags[part.kind]
+    pieces.flatMap((piece) => {
+      const content = contentOf(piece)
+      const header = new Uint8Array(pieceHeaderBytes)
+      header[0] = tags[piece.kind]
       new DataView(header.buffer).setUint32(1, content.length, true)
       return [header, content]
     }),
   )
 }
 
-function contentOf(part: Part): Uint8Array {
-  switch (part.kind) {
+function contentOf(piece: Piece): Uint8Array {
+  switch (piece.kind) {
     case 'hard':
-      return new TextEncoder().encode(JSON.stringify(part.hard))
+      return new TextEncoder().encode(JSON.stringify(piece.hard))
     case 'entry':
-      return part.bytes
+      return piece.bytes
     case 'base':
-      return new TextEncoder().encode(JSON.stringify(part.base))
+      return new TextEncoder().encode(JSON.stringify(piece.base))
   }
 }
 
 /** Bytes of entries are views of the record. @throws Error that says what is wrong with it */
-export function partsOf(record: Uint8Array): Part[] {
+export function piecesOf(record: Uint8Array): Piece[] {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
-  const parts: Part[] = []
+  const pieces: Piece[] = []
   for (let offset = 0; offset < record.length; ) {
-    const start = offset + partHeaderBytes
+    const start = offset + pieceHeaderBytes
     const end = start + (start <= record.length ? view.getUint32(offset + 1, true) : 0)
     if (end > record.length) throw new Error('a part extends past the end of its record')
-    parts.push(partOf(record[offset], record.subarray(start, end)))
+    pieces.push(pieceOf(record[offset], record.subarray(start, end)))
     offset = end
   }
-  return parts
+  return pieces
 }
 
-function partOf(tag: number, content: Uint8Array): Part {
+function pieceOf(tag: number, content: Uint8Array): Piece {
   switch (tag) {
     case tags.hard:
       return { kind: 'hard', hard: hardFrom(JSON.parse(textOf(content)) as Partial<HardState>) }

@@ -134,7 +134,7 @@ function makeFolder(folder: string, mode?: number): void {
 }
 
 /** What a run stores in its folder, besides the folders of its peers. */
-function partsOf(folder: string): readonly string[] {
+function ownPathsOf(folder: string): readonly string[] {
   const { root, ...ofRun } = runPaths(folder)
   return [
     ...Object.values(ofRun),
@@ -150,16 +150,16 @@ export function keepPrivate(folder: string): void {
   const peers = contents(join(folder, 'peers')).map((name) => peerPaths(folder, name))
   const open = peers.flatMap(({ root, key }) => (existsSync(key) && isOpenToOthers(root) ? root : []))
   if (open.length === 0) return
-  const known = [...partsOf(folder), ...Object.values(groupPaths(folder))].map((path) => basename(path))
+  const known = [...ownPathsOf(folder), ...Object.values(groupPaths(folder))].map((path) => basename(path))
   const isOwn = (name: string) => OF_WHOLE_RUN.test(name) || [...known, 'peers', 'hosts.lock'].includes(name)
   if (resolve(folder) !== process.cwd() && contents(folder).every(isOwn)) closeToOthers(folder)
-  for (const path of [...partsOf(folder), textsBeside(folder), ...open]) closeToOthers(path)
+  for (const path of [...ownPathsOf(folder), textsBeside(folder), ...open]) closeToOthers(path)
 }
 
 /** Removes what stopped peers left of a run that never started, in a folder that was empty before; other files stay. */
 export function discardUnstarted(folder: string): void {
   if (existsSync(runPaths(folder).genesis) || existsSync(join(folder, 'stages'))) return
-  for (const path of [join(folder, 'peers'), ...partsOf(folder)])
+  for (const path of [join(folder, 'peers'), ...ownPathsOf(folder)])
     rmSync(path, { recursive: true, force: true })
   try {
     rmdirSync(folder)

@@ -202,7 +202,7 @@ export interface Round {
    * Takes only one half of the first step: it returns the unclipped gradient, or updates with a given one. Simulations
    * need this, because one trainer computes for all members of a team.
    */
-  readonly half?: 'gradient' | Float32Array
+  readonly halfStep?: 'gradient' | Float32Array
 }
 
 /** A machine's gradient in a shared step. */

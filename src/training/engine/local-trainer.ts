@@ -258,7 +258,7 @@ export class LocalTrainer {
           ...(norm !== undefined && { gradientNorm: norm }),
           ms,
         })
-        if (control.isCutShort?.() || shared?.isLast || round.half !== undefined) break
+        if (control.isCutShort?.() || shared?.isLast || round.halfStep !== undefined) break
       }
       if (control.isAborted()) throw new RoundAborted('aborted after the last step')
       const gradient = into ?? room ?? new Float32Array(this.#size)
@@ -379,14 +379,14 @@ export class LocalTrainer {
       return { loss: null, learningRate: 0, gradient: null }
     }
     const learningRate = given.kind === 'descent' ? given.learningRate : 0
-    const { average, half, plan } = round
-    if (half instanceof Float32Array) {
-      await session.update(half, learningRate, plan?.adamw)
+    const { average, halfStep, plan } = round
+    if (halfStep instanceof Float32Array) {
+      await session.update(halfStep, learningRate, plan?.adamw)
       return { loss: null, learningRate, gradient: null }
     }
     await this.#streamed?.read(round.shard, this.#rowsAt(round, step), this.#rowsAt(round, step + 1))
     const tokens = batches.take(step)
-    if (given.kind === 'gradient' || half !== undefined || average !== undefined) {
+    if (given.kind === 'gradient' || halfStep !== undefined || average !== undefined) {
       const { gradient, ...metrics } = await session.gradient(tokens)
       requireFinite(metrics, round, step)
       if (given.kind === 'gradient') clip(gradient, metrics.norm, this.setup.inner.clip)

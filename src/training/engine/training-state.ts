@@ -40,7 +40,8 @@ const shared = (length: number): Float32Array =>
 export class TrainingState {
   /** A copy of the optimizer state, unused while a session holds it. Its shared memory costs nothing until written. */
   readonly #copy: { readonly m: Float32Array; readonly v: Float32Array; updates: number }
-  #lasting: {
+  /** The session of a large model, which is kept from round to round because it holds the optimizer state. */
+  #keptSession: {
     readonly engine: Engine
     readonly session: TrainingSession
     readonly state: SessionState
@@ -56,7 +57,7 @@ export class TrainingState {
   }
 
   get inner(): InnerState<Vector> {
-    const { m, v, updates } = this.#lasting?.state ?? this.#copy
+    const { m, v, updates } = this.#keptSession?.state ?? this.#copy
     return { m, v, updates }
   }
 
@@ -72,8 +73,8 @@ export class TrainingState {
 
   async begin(engine: Engine, theta: Vector): Promise<RoundSession> {
     await this.#moveTo(engine)
-    if (this.#lasting !== null) {
-      const { session, state } = this.#lasting
+    if (this.#keptSession !== null) {
+      const { session, state } = this.#keptSession
       await copyInto(state.theta, theta)
       const { theta: room, toPseudoGradient } = state
       return { session, finish: async () => room, room, toPseudoGradient, dispose: () => {} }
@@ -90,9 +91,9 @@ export class TrainingState {
 
   /** Copies the optimizer's state out of the session that holds it, if any, and ends that session. */
   async leaveEngine(): Promise<void> {
-    if (this.#lasting === null) return
-    const { session, state } = this.#lasting
-    this.#lasting = null
+    if (this.#keptSession === null) return
+    const { session, state } = this.#keptSession
+    this.#keptSession = null
     // A process that has died took the moments with it. They are estimated again within a few steps.
     await this.#take(state).catch(() => this.#take(freshInner(this.size)))
     session.dispose()
@@ -100,16 +101,16 @@ export class TrainingState {
 
   /** Puts the optimizer's state where this engine needs it. */
   async #moveTo(engine: Engine): Promise<void> {
-    if (this.#lasting?.engine === engine) return
+    if (this.#keptSession?.engine === engine) return
     await this.leaveEngine()
     if (!this.isLarge || engine.stateOf === undefined) return
     const session = engine.train(new Float32Array(this.size), freshInner(this.size))
-    this.#lasting = { engine, session, state: engine.stateOf(session) }
+    this.#keptSession = { engine, session, state: engine.stateOf(session) }
     if (this.#copy.updates > 0) await this.#take(this.#copy)
   }
 
   async #take({ m, v, updates }: InnerState<Vector>): Promise<void> {
-    const held = this.#lasting?.state ?? this.#copy
+    const held = this.#keptSession?.state ?? this.#copy
     await copyInto(held.m, m)
     await copyInto(held.v, v)
     held.updates = updates

@@ -6,7 +6,7 @@ import { hasWideTokens, type TokenArray } from '../../../base/tokens.js'
 import { UserError } from '../../../base/user-error.js'
 import { isLarge, isTooLarge } from '../../../data/corpus/corpus.js'
 import type { CorpusListener } from '../../../data/corpus/source.js'
-import { summarizePart } from '../../../data/corpus/summary.js'
+import { summarizeSample } from '../../../data/corpus/summary.js'
 import { dataManifest, nameOfTokens, readerStamp } from '../../../data/manifest.js'
 import { fileListBytes } from '../../../data/stream/file-list.js'
 import { HasConversations } from '../../../data/stream/passages.js'
@@ -94,7 +94,7 @@ export async function surveyedDataset(
   ]
   const facts = { source: data.corpus, found, bytes: sum(train.map(({ bytes }) => bytes)), sample }
   listener.found?.({
-    ...summarizePart(facts, tokenizer, split, { train, heldOut: validation, leftOut }),
+    ...summarizeSample(facts, tokenizer, split, { train, heldOut: validation, leftOut }),
     sources: shares,
   })
   const places = sources.map(({ corpus }) => corpus)
