@@ -43,12 +43,13 @@ describe('Swarm files in the docs', () => {
 })
 
 describe('The example of an outer optimizer', () => {
-  const [section] = textOf('src/README.md').split('\n### Add an outer optimizer\n').slice(1)
+  const page = 'src/protocol/outer/optimizers/README.md'
+  const [, section] = textOf(page).split('# Add an outer optimizer\n')
 
   it('is an unchanged copy of an existing file', () => {
     const [path] = section.match(/src\/protocol\/outer\/optimizers\/[a-z-]+\.ts/) ?? []
     assert.ok(path !== undefined)
-    assert.deepEqual(blocksIn('src/README.md', 'ts'), [textOf(path)])
+    assert.deepEqual(blocksIn(page, 'ts'), [textOf(path)])
     assert.ok(
       outerOptimizerNames.includes(path.slice('src/protocol/outer/optimizers/'.length, -'.ts'.length)),
     )

@@ -33,6 +33,7 @@ function unlinked(wanted: readonly string[], from: readonly string[]): readonly 
 }
 
 const manual = pages.filter((page) => page.startsWith('docs/'))
+const ofFolders = pages.filter((page) => /^src\/.+\//.test(page))
 
 describe('Links', () => {
   for (const page of pages)
@@ -56,8 +57,13 @@ describe('Links', () => {
     assert.deepEqual(unlinked(manual, ['docs/README.md']), [])
   })
 
-  it('lead from the front page to every other page, except for the reference', () => {
-    const wanted = pages.filter((page) => !page.startsWith('docs/reference/'))
+  it('lead from the map of the code to the page of each folder', () => {
+    assert.ok(ofFolders.includes('src/peer/upgrade/README.md'))
+    assert.deepEqual(unlinked(ofFolders, ['src/README.md']), [])
+  })
+
+  it('lead from the front page to every other page, except for the reference and the pages of folders', () => {
+    const wanted = pages.filter((page) => !page.startsWith('docs/reference/') && !ofFolders.includes(page))
     assert.deepEqual(unlinked(wanted, ['README.md']), [])
   })
 })
