@@ -41,7 +41,7 @@ export interface CrowdPlan {
   readonly peers: number
   readonly parameters: number
   readonly memory: Memory
-  /** Flat, in the clusters of the file, and in as many clusters as each has members. */
+  /** Without aggregation, in the clusters of the file, and in as many clusters as each has members. */
   readonly choices: readonly CrowdChoice[]
 }
 

@@ -40,7 +40,7 @@ export interface RunPlan {
   readonly needs: Requirements
   readonly choices: readonly Choice[]
   /**
-   * Prefers the shortest rounds, then the most precise codec, then a flat swarm; null if devices train
+   * Prefers the shortest rounds, then the most precise codec, then no aggregation; null if devices train
    * together with none of them.
    */
   readonly best: Choice | null

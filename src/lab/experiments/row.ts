@@ -30,7 +30,7 @@ export interface Row {
   readonly peers: number
   readonly localUpdates: Stat | null
   readonly tokens: Stat | null
-  /** How often the training text was read; absent in rows of earlier versions. */
+  /** How often the training text was read. Not every stored row has it. */
   readonly passes?: Stat | null
   readonly serverUpdates: Stat | null
   /** Local steps per assignment. */

@@ -33,7 +33,7 @@ export async function loadOwnText(
 ): Promise<FittedText> {
   const { corpus } = written.data
   if (corpus === ownFile || corpus === builtinName) throw noOwnText()
-  // Only a founder has `warmStart`, so a stored run keeps the shares that it began with.
+  // Only a founder has `warmStart`, so a resumed run keeps the shares that it began with.
   const choosesSteps = isFineTune(written) && written.data.homeSteps === undefined
   const whole = withValues(written, {
     'data.shards': 1,
