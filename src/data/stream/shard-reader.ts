@@ -194,6 +194,7 @@ export class ShardReader {
   constructor(
     private readonly sources: readonly StreamedSource[],
     private readonly format: BlockFormat,
+    private readonly onTooLong: (tokens: number) => void,
   ) {}
 
   /** @throws UserError if nothing can be read */
@@ -217,7 +218,7 @@ export class ShardReader {
     const { blockTokens, isWide, packing } = this.format
     if (packing !== undefined) {
       // Conversations have only one source.
-      const rows = new RowFilling(packing, blockTokens)
+      const rows = new RowFilling(packing, blockTokens, this.onTooLong)
       await readers[0].fill(rows)
       return rows.tokens
     }

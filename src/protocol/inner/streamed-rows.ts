@@ -22,12 +22,14 @@ export class RowFilling implements Filling {
   constructor(
     private readonly packing: Packing,
     blockTokens: number,
+    private readonly onTooLong: (tokens: number) => void,
   ) {
     this.#packer = new RowPacker(packing.fill ?? packing.row, blockTokens / packing.context)
   }
 
   take(passage: TokenArray, from: number): number | null {
     for (const [at, sequence] of [...sequencesIn(passage, this.packing.context)].entries()) {
+      if (sequence.untruncatedLength > sequence.length) this.onTooLong(sequence.untruncatedLength)
       if (at < from || sequence.targets === 0) continue
       const ids = tokensOfSequence(passage, sequence)
       this.isFull = !this.#packer.add(ids, ids, sequence.targets)

@@ -56,6 +56,13 @@ describe('A stream of conversations', () => {
       assert.ok(Math.abs(shares[0].tokens / tokens - 1) < 0.15, `${shares[0].tokens} for ${tokens}`)
     })
 
+  it('tells of a conversation that is longer than the context, and of no other', async () => {
+    const long = JSON.stringify({ prompt: 'Why?', completion: 'o'.repeat(94) })
+    const { blocksOf, tooLong } = await open('a.jsonl', `${lines}${long}\n`)
+    await blocksOf(0)
+    assert.deepEqual(new Set(tooLong), new Set([100]))
+  })
+
   it('mixes distant parts of a file in each row', async () => {
     const { blocksOf } = await open('a.jsonl', lines)
     for (const one of rowsOf(await blocksOf(0, 2)).filter(({ length }) => length > 2)) {

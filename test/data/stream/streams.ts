@@ -89,7 +89,9 @@ export async function openStream(corpus: string, settings: Settings = {}) {
     }),
     onDamage: (_: unknown, { message }: Error) => damage.push(message),
   }))
-  const newReader = () => new ShardReader(sources, { blockTokens, isWide: isApart, packing })
+  const tooLong: number[] = []
+  const newReader = () =>
+    new ShardReader(sources, { blockTokens, isWide: isApart, packing }, (tokens) => tooLong.push(tokens))
 
   /** A shard's blocks up to the one in which it begins to repeat itself. */
   const blocksOf = async (shard: number, most = Number.POSITIVE_INFINITY): Promise<Block[]> => {
@@ -108,5 +110,5 @@ export async function openStream(corpus: string, settings: Settings = {}) {
     return parts.flat()
   }
   const textOf = (blocks: readonly Block[]) => tokenizer.decode(blocks.flatMap(({ tokens }) => [...tokens]))
-  return { ...survey, sources, damage, newReader, blocksOf, allTokens, textOf }
+  return { ...survey, sources, damage, tooLong, newReader, blocksOf, allTokens, textOf }
 }

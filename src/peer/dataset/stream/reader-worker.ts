@@ -56,7 +56,12 @@ async function openReader({ data, fileList, places, format }: ReaderSetup): Prom
         }),
     }
   })
-  return new ShardReader(sources, format)
+  return new ShardReader(sources, format, (tokens) =>
+    tell({
+      topic: 'context',
+      warning: `A conversation has ${tokens} tokens, and any beyond the context of ${format.packing?.context} are not learned. To learn such conversations whole, start the run with --set run.model.context=${tokens - 1} or more.`,
+    }),
+  )
 }
 
 serve(parentPort, openReader(workerData))
