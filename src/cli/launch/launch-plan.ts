@@ -167,7 +167,7 @@ async function resumedRun(
     ...['--resume', '--out', folder],
   ]
   checkCommandIsTyped(saved, given, again)
-  const document = openStoredSwarmFile(file)
+  const document = openStoredSwarmFile(file, folder)
   const swarm = swarmOf({ document, options: saved })
   const resuming = {
     folder,

@@ -75,7 +75,7 @@ export async function findResumedSwarm(
 function describing(file: string, set: readonly string[], folder: string): SwarmFile | null {
   const names = peerNames(folder)
   try {
-    const swarm = swarmIn(openStoredSwarmFile(file), set)
+    const swarm = swarmIn(openStoredSwarmFile(file, folder), set)
     return swarm.peers.some(({ name }) => names.includes(name)) ? swarm : null
   } catch (error) {
     if (error instanceof UserError) return null

@@ -11,10 +11,12 @@ import { storedReplica } from '../../../src/peer/stages/stored-replica.js'
 import { peerPaths, runPaths } from '../../../src/peer/store/run-paths.js'
 import { flattenedState } from '../../../src/peer/upgrade/hierarchy.js'
 import { anyEntry, replayed } from '../../../src/peer/upgrade/hierarchy-log.js'
+import { openStoredSwarmFile } from '../../../src/peer/upgrade/retired-keys.js'
 import { applyToFragment } from '../../../src/protocol/outer/fragments.js'
 import { optimizerIn } from '../../../src/protocol/outer/optimizer.js'
 import { digestState } from '../../../src/protocol/outer/snapshot.js'
 import { originOf } from '../../../src/protocol/swarmfile/genesis.js'
+import { group } from '../../../src/protocol/swarmfile/unvalidated.js'
 import { norm, subtract } from '../../../src/protocol/vectors/vector.js'
 import { folder, removeFolders } from '../folders.js'
 
@@ -48,6 +50,13 @@ describe('A stored hierarchy', () => {
         [last.version, last.stateDigest],
       )
     })
+
+  it("gives its swarm file the upper swarm's settings, unless the run was founded without it", () => {
+    const flat = fileURLToPath(new URL('test/e2e/compat/features/recipe', packageRoot))
+    const outerFor = (run: string) =>
+      group(openStoredSwarmFile(join(copy, 'given.yaml'), run).written.run).outer
+    assert.deepEqual([copy, flat].map(outerFor), [{ momentum: 0.5 }, undefined])
+  })
 
   it('goes on from the upper state and what each cluster has not reported, with all members', async () => {
     const genesis = (await loadGenesis(runPaths(copy).genesis))!
