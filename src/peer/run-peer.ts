@@ -93,7 +93,8 @@ async function takePart(
   try {
     if (options.resume) {
       await completeStage(options.folder)
-      await upgradeRun(options, new Reporter(options.name, [watch]), stop)
+      const ended = await upgradeRun(options, new Reporter(options.name, [watch]), stop)
+      if (ended !== null) return ended
     }
     const opened = await openFolder(withOwnCorpus(options), watch, cleanups)
     const connected = await connect(opened, superseded, duplicate)

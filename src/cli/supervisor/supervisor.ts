@@ -284,6 +284,8 @@ export class Supervisor {
     const outcomes = [...this.#outcomes.values()]
     if (this.#end === null && outcomes.length > 0 && outcomes.every(hasLoopEnded))
       return { kind: 'finished', reason: loopEnded }
+    // Only the founder was started, and it has found the run finished.
+    if (this.#bootstrap === null && outcomes[0]?.kind === 'finished') return outcomes[0]
     const hasLostLeader = this.#crashes.has(this.#head() ?? '')
     if (this.#isOver() && this.isWholeRun() && hasLostLeader) return { kind: 'stopped' }
     const finished = [...this.#outcomes].some(([name, { kind }]) => kind === 'finished' && this.#isHead(name))

@@ -7,7 +7,7 @@ import { keysOf } from '../../base/records.js'
 import { isArray } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import { keyPairOfIdentity } from '../../network/admission/signatures.js'
-import { handedOver, onOtherTokens } from '../../protocol/core/ledger/handover.js'
+import { handedOver, onOtherTokens, ruleOnResuming } from '../../protocol/core/ledger/handover.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import { epochsAfter } from '../../protocol/recipe/epochs.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
@@ -105,7 +105,7 @@ async function nextStage(
   const { version, steps } = ledger
   const { continues: _, ...unsigned } = changed
   const { firstStage = stageOf(previous), epochsFrom } = previous.handover ?? {}
-  const stop = last.stop ?? previous.run.stop
+  const stop = ruleOnResuming(last, previous.run.stop)
   const begun = (handover: Partial<Genesis['handover']>, rule = stop): Genesis => ({
     ...withStopRule(unsigned, rule),
     stopOfFile: previous.stopOfFile ?? previous.run.stop,

@@ -6,7 +6,7 @@ import { sha256 } from '../../base/node/sha256.js'
 import { sum } from '../../base/statistics.js'
 import { tableOf } from '../../base/table.js'
 import { UserError } from '../../base/user-error.js'
-import { handedOver } from '../../protocol/core/ledger/handover.js'
+import { handedOver, ruleOnResuming } from '../../protocol/core/ledger/handover.js'
 import { emptyLedger, type LedgerState } from '../../protocol/core/ledger/ledger.js'
 import { usesIn } from '../../protocol/core/ledger/tickets.js'
 import { applyToFragment } from '../../protocol/outer/fragments.js'
@@ -88,7 +88,7 @@ function joinedLedger(
   const size = Math.max(1, ...clusters.flatMap(({ shards }) => shards.map((shard) => shard.size)))
   const empty = emptyLedger(new Array<number>(run.data.shards).fill(size), founder)
   // A version had the steps of a whole report, so the remaining versions become a number of steps.
-  const { versions, ...stop } = upper.stop ?? run.stop
+  const { versions, ...stop } = ruleOnResuming(upper, run.stop)
   const stepsIn = (reports: number) => reports * contributions * run.localSteps
   const steps = Math.max(sum(clusters.map((ledger) => ledger.steps)), stepsIn(upper.version))
   return {

@@ -67,6 +67,13 @@ describe('A model that has learned class numbers', () => {
     assert.doesNotMatch(written, /"expected":"(neg|pos)"/)
   })
 
+  it('stays as it is when its finished run is resumed without a later end', async () => {
+    const before = genesisIn(join(place.folder, 'pair'))
+    const { stdout } = await skein('up', '--resume', '--out', 'pair', '--corpus', 'imdb')
+    assert.match(stdout, /finished: 4 versions applied/)
+    assert.deepEqual(genesisIn(join(place.folder, 'pair')), before)
+  })
+
   it('keeps its numbers in the next stage of its run, on every peer', async () => {
     const up = place.start(
       'up',

@@ -3,8 +3,13 @@
 
 import type { PeerId } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
+import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import { applyEntry } from './apply-entry.js'
 import { consumedSteps, type LedgerState, type Member, type Shard } from './ledger.js'
+
+/** As in any run that is resumed, a changed rule holds only until it has ended the run. */
+export const ruleOnResuming = ({ stop, finished }: LedgerState, own: StopConfig): StopConfig =>
+  finished === null ? (stop ?? own) : own
 
 /** Open rounds expire, and all members are absent until they join again. The new genesis has the stop rule. */
 export function handedOver(last: LedgerState, founder: PeerId): LedgerState {
