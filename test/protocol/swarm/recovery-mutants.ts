@@ -55,7 +55,7 @@ export const recoveryMutants: readonly LawMutant<typeof recoveryLaws>[] = [
   {
     rule: 'a head accepts what the learning rates allow',
     law: "a site's head that sends tiny updates does not leave out its other machines",
-    file: 'teams/heading.js',
+    file: 'teams/head.js',
     code: 'collecting.allowedStepNorm',
     instead: '0',
   },

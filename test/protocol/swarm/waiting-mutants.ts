@@ -6,21 +6,21 @@ export const waitingMutants: readonly LawMutant<typeof waitingLaws>[] = [
   {
     rule: "a site's head repeats its announcement",
     law: "a site's head does not wait in vain for a machine that has restarted",
-    file: 'teams/heading.js',
+    file: 'teams/head.js',
     code: 'isPrivate(setup.run)',
     instead: 'false',
   },
   {
     rule: "the wait for an announcement follows from the head's link",
     law: 'a restarted member does not wait long for an announcement that it has missed',
-    file: 'teams/teamwork.js',
+    file: 'teams/member.js',
     code: 'round.headWaitMs ?? Infinity',
     instead: 'Infinity',
   },
   {
     rule: 'a far slower machine is in no team',
     law: 'a team does not include a far slower machine',
-    file: 'teams/forming.js',
+    file: 'teams/leader/forming.js',
     code: '!delays(fastestOf(proposed))',
     instead: 'true',
   },
@@ -83,7 +83,7 @@ export const waitingMutants: readonly LawMutant<typeof waitingLaws>[] = [
   {
     rule: "a site's wait follows from the assigned steps",
     law: "a site's head waits only for the steps that a slow machine was given",
-    file: 'teams/forming.js',
+    file: 'teams/leader/forming.js',
     code: 'fixedStepsFor(lead, run, id, conditions)',
     instead: 'localSteps',
   },
