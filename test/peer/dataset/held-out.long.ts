@@ -68,10 +68,14 @@ describe('Held-out data', () => {
     assert.deepEqual(leftOut, [{ path: at('split/test.jsonl'), why: 'for validation, which is off' }])
   })
 
+  it('is not needed by a stream of conversations', async () => {
+    const { isPart, heldOutTokens } = await read('chats.jsonl', none, 'run.data.tokens=2000')
+    assert.deepEqual([isPart, heldOutTokens], [true, 0])
+  })
+
   it('is required by settings that depend on it', async () => {
     for (const setting of ['run.stop.loss=1', 'run.validation.by=anser', 'run.merge=better'])
       assert.throws(() => runWith(none, setting), /because there is no validation loss/)
-    await assert.rejects(read('chats.jsonl', none, 'run.data.tokens=2000'), /is read in parts/)
     assert.match((await place.run('lab', 'solo', '--set', none)).stderr, /compares validation losses/)
   })
 
