@@ -208,8 +208,9 @@ describe('A run on a streamed dataset', () => {
 
       await rm(peerPaths(nest.folder('anser'), 'anser').blocks, { recursive: true })
       const resumed = nest.start({ ...options, resume: true })
-      const { shard, position, assignment } = await resumed.next('assigned')
-      await resumed.next('applied', (one) => one.assignment === assignment)
+      const { shard, position } = await resumed.next('assigned', ({ worker }) => worker === 'anser')
+      // Not for a version, which may come from a contribution that was saved before the stop.
+      await resumed.next('contributed')
       await resumed.stop()
       const again = await blocksOf('anser')
       assert.ok(position > 0 && again.size > 0 && !again.has(`${shard}-0`), [...again.keys()].join())
