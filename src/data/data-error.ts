@@ -14,6 +14,13 @@ export class MissingColumn extends UserError {
   }
 }
 
+/** The files of a streamed dataset cannot be had at the moment. Unlike damage, this never makes a run skip them. */
+export class Outage extends UserError {
+  constructor(message: string, remedy: string, cause?: unknown) {
+    super('data', message, remedy, { cause })
+  }
+}
+
 /** A part of a file could not be downloaded. */
 export class DownloadFailed extends UserError {
   /** @param isDamaged whether the server says that the file is missing, or gives less of it than it has listed */

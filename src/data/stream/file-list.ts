@@ -4,6 +4,7 @@
 // or repaired, and a folder may grow, without changing which worker reads what.
 
 import * as z from 'zod'
+import type { DataFile } from '../corpus/data-file.js'
 
 const positive = z.number().positive()
 
@@ -49,6 +50,8 @@ const fileListSchema = z.strictObject({
 export type ListedFile = z.infer<typeof fileSchema>
 export type ListedSource = z.infer<typeof sourceSchema>
 export type FileList = z.infer<typeof fileListSchema>
+
+export type OpenFile = (file: ListedFile) => Promise<DataFile>
 
 /** Enough for several million files. */
 export const maxFileListBytes = 2 ** 28

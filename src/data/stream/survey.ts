@@ -21,9 +21,9 @@ import { formatReference, hubReference } from '../hub/reference.js'
 import { joined } from '../tokenizers/tokenize.js'
 import { needsWide, type Tokenizer } from '../tokenizers/tokenizer.js'
 import type { Access, FileList, ListedFile, ListedSource } from './file-list.js'
+import { headOf } from './local-files.js'
 import { passageReader, UnfitDataset } from './passages.js'
 import { lengthOf, type Section, sectionsOf } from './sections.js'
-import { headOf } from './source-files.js'
 
 export interface FoundSource extends WeightedSource {
   readonly files: CorpusSource
