@@ -51,3 +51,21 @@ export function zstdOf(bytes: Uint8Array): Uint8Array {
 
 /** The whole text. */
 export const wholeText = (text: Text): Uint8Array => text.subarray(0, text.length)
+
+/** The `.idx` that Megatron writes for documents, each given by the lengths of its sequences. */
+export function megatronIndexOf(documents: readonly (readonly number[])[], width: 2 | 4 | 8): Buffer {
+  const lengths = documents.flat()
+  const startsOf = (sizes: readonly number[]) => {
+    const starts = [0]
+    for (const size of sizes) starts.push(starts[starts.length - 1] + size)
+    return BigInt64Array.from(starts, BigInt)
+  }
+  const lists = [
+    BigInt64Array.from([lengths.length, documents.length + 1], BigInt),
+    Int32Array.from(lengths),
+    startsOf(lengths.map((length) => width * length)).slice(0, -1),
+    startsOf(documents.map(({ length }) => length)),
+  ]
+  const header = Buffer.from(`MMIDIDX\0\0\x01\0\0\0\0\0\0\0${{ 2: '\x08', 4: '\x04', 8: '\x05' }[width]}`)
+  return Buffer.concat([header, ...lists.map(({ buffer }) => Buffer.from(buffer))])
+}

@@ -1,5 +1,5 @@
 // A file of a corpus, local or remote, with random access to its bytes.
-import { closeSync, openSync, readSync, statSync } from 'node:fs'
+import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs'
 import { open, stat } from 'node:fs/promises'
 import { unreadableError } from '../data-error.js'
 
@@ -58,6 +58,8 @@ export interface DataFile {
   readonly member?: string
   /** For a workbook: the only sheet to read. */
   readonly sheet?: string
+  /** For a `.bin` of Megatron: the index beside it. */
+  readonly index?: DataFile
   /** Reads all bytes from `start` up to `end`, which must not exceed the size. @throws UserError */
   read(start: number, end: number): Promise<Uint8Array>
   /** For a file on the hub: reads like `read`, but downloads only these bytes and does not keep them. */
@@ -71,14 +73,20 @@ export interface DataFile {
 /** A file may be written to while it is read. */
 export type FileChange = 'same' | 'grown' | 'changed'
 
+/** Where the index of a file would be; null if such a file has none. */
+export const indexPathOf = (path: string): string | null =>
+  path.endsWith('.bin') ? path.replace(/bin$/, 'idx') : null
+
 /** @throws UserError if it does not exist or may not be read */
 export async function localFile(path: string): Promise<DataFile> {
   try {
     const { size, mtimeMs } = await stat(path)
+    const index = indexPathOf(path)
     return {
       name: path,
       bytes: size,
       changed: mtimeMs,
+      ...(index !== null && existsSync(index) && { index: await localFile(index) }),
       read: (start, end) => readLocal(path, start, end),
       since: () => sinceThen(path, size, mtimeMs),
     }

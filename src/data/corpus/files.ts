@@ -182,7 +182,9 @@ function ofOneKind({ texts: files, leftOut }: Examined): Examined {
     idBytes > leastIdsPerText * textBytes
       ? [ids, texts, 'the token files beside it are read']
       : [texts, ids, 'it is a binary file']
-  return { texts: kept, leftOut: [...leftOut, ...others.map((file) => asLeftOut({ file, why }))] }
+  const indexes = new Set(kept.map(({ index }) => index?.name))
+  const unread = leftOut.filter(({ path }) => !indexes.has(path))
+  return { texts: kept, leftOut: [...unread, ...others.map((file) => asLeftOut({ file, why }))] }
 }
 
 /** The file or folder to which the paths of a corpus's files are relative. */

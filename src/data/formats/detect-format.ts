@@ -38,6 +38,7 @@ export async function detectFormat(
   column: string,
   known: Known = {},
 ): Promise<FileFormat | Refusal> {
+  if (known.ids && file.index !== undefined) return { kind: 'ids' }
   const start = await file.read(0, Math.min(file.bytes, headBytes))
   const magic = Buffer.from(start.subarray(0, 8)).toString('latin1')
   if (magic.startsWith('PAR1') || /\.parquet$/i.test(file.name)) return { kind: 'parquet' }

@@ -2,11 +2,13 @@
 
 import type { DataFile } from '../corpus/data-file.js'
 import { dataError } from '../data-error.js'
+import type { FilePart } from './file-part.js'
+import { openIndex } from './megatron-index.js'
 
 export const isTokenFileName = (name: string): boolean => /\.(bin|npy)$/i.test(name)
 
 /** Where the ids begin, and the bytes of each. They are little-endian. */
-export interface IdLayout {
+interface IdLayout {
   readonly offset: number
   readonly width: number
 }
@@ -18,7 +20,7 @@ const llmcWidths: Readonly<Record<number, number>> = { 20240520: 2, 20240801: 4 
 const llmcHeaderBytes = 1_024
 
 /** @throws UserError for an array of anything but integers */
-export async function idLayoutOf(file: DataFile): Promise<IdLayout> {
+async function idLayoutOf(file: DataFile): Promise<IdLayout> {
   const head = Buffer.from(await file.read(0, Math.min(file.bytes, headBytes)))
   if (head.length > 12 && head.toString('latin1', 0, 6) === '\x93NUMPY') return layoutOfArray(file.name, head)
   const width = head.length >= llmcHeaderBytes ? llmcWidths[head.readInt32LE(0)] : undefined
@@ -43,24 +45,60 @@ function widthOf(head: Buffer): number {
   return words.every((word, i) => i % 2 === 0 || word === 0) ? 8 : 4
 }
 
-/** Reads the ids that begin within a range of the file's bytes. */
-export async function idsBetween(
+const idArrays = { 1: Uint8Array, 2: Uint16Array, 4: Int32Array, 8: BigInt64Array }
+
+/** The ids from one position up to another. One that is too large for 32 bits stays too large for any vocabulary. */
+async function idsAt(file: DataFile, { offset, width }: IdLayout, from: number, to: number) {
+  const { buffer } = new Uint8Array(await file.read(offset + from * width, offset + to * width))
+  const ids = new idArrays[width as keyof typeof idArrays](buffer)
+  if (!(ids instanceof BigInt64Array)) return ids
+  return Int32Array.from(ids, (id) => Math.max(-(2 ** 31), Math.min(Number(id), 2 ** 31 - 1)))
+}
+
+const longIds = 2 ** 14
+const readBytes = 2 ** 17
+
+/**
+ * Gives the documents of a part, each with its end token. A document is also cut at each multiple of `longIds` that is at
+ * least as far from its beginning, so looking back that far finds the same places wherever reading begins.
+ *
+ * @throws UserError if the file or its index is damaged
+ */
+export async function* idsOfTokenFile(
   file: DataFile,
-  { offset, width }: IdLayout,
-  from: number,
-  to: number,
-): Promise<number[]> {
+  endToken: number | null,
+  { from, wants }: FilePart,
+): AsyncGenerator<Int32Array> {
+  const index = file.index && (await openIndex(file, file.index))
+  const layout = index ?? (await idLayoutOf(file))
+  const { offset, width } = layout
   const count = Math.floor((file.bytes - offset) / width)
-  const [first, end] = [from, to].map((place) =>
-    Math.max(0, Math.min(count, Math.ceil((place - offset) / width))),
-  )
-  if (first >= end) return []
-  const bytes = Buffer.from(await file.read(offset + first * width, offset + end * width))
-  return Array.from({ length: end - first }, (_, i) =>
-    width === 8
-      ? Number(bytes.readBigInt64LE(8 * i))
-      : width === 4
-        ? bytes.readInt32LE(4 * i)
-        : bytes.readUIntLE(width * i, width),
-  )
+  let start = Math.max(0, Math.ceil((from - offset) / width) - longIds)
+  const ends = index?.endsFrom(start * width)
+  /** What has been read from `start` on, and the end of its document according to the index. */
+  let [ids, listedEnd] = [new Int32Array(), ends ? start : Number.POSITIVE_INFINITY]
+  while (start < count) {
+    const place = start && offset + start * width
+    if (place >= from && !wants(place)) return
+    while (listedEnd <= start) listedEnd = ((await ends!.next()).value ?? file.bytes) / width
+    const most = Math.min(count, listedEnd, longIds * Math.ceil(start / longIds + 1)) - start
+    const marked = () => (ends || endToken === null ? 0 : ids.subarray(0, most).indexOf(endToken) + 1)
+    while (ids.length < most && marked() === 0) {
+      const at = start + ids.length
+      ids = joined(ids, await idsAt(file, layout, at, Math.min(count, at + readBytes / width)))
+    }
+    const piece = ids.subarray(0, marked() || most)
+    ids = ids.subarray(piece.length)
+    start += piece.length
+    const lacksEnd = start === listedEnd && endToken !== null && piece.at(-1) !== endToken
+    if (place >= from) yield joined(piece, lacksEnd ? [endToken] : [])
+  }
+  wants(file.bytes)
+}
+
+function joined(first: Int32Array, second: ArrayLike<number>) {
+  const both = new Int32Array(first.length + second.length)
+  both.set(first)
+  both.set(second, first.length)
+  return both
 }

@@ -1,7 +1,7 @@
 // Opens a Hugging Face dataset, whose files are fetched as they are read.
 import { join } from 'node:path'
 import type { LeftOut } from '../../protocol/ports/corpus-summary.js'
-import type { DataFile } from '../corpus/data-file.js'
+import { type DataFile, indexPathOf } from '../corpus/data-file.js'
 import type { SplitRequest, Splits } from '../splits/choose-splits.js'
 import { cachedFile } from './cached-file.js'
 import { cachedContents, contentsOf } from './contents.js'
@@ -54,10 +54,17 @@ export async function openHubDataset(
     fetched += bytes
     fetching(formatReference(reference), Math.min(fetched, total), total)
   }
+  const byPath = new Map<string | null, ListedFile>(contents.files.map((file) => [file.path, file]))
   const opened = (file: ListedFile): HubFile => {
     const fetch = rangesOf(file, { ...repository, revision }, place)
     const served = { name: `${dataset}/${file.path}`, bytes: file.bytes, fetch }
-    return { ...cachedFile(served, join(place.cache, file.id), had), fetch }
+    const beside = byPath.get(indexPathOf(file.path))
+    const index = beside && opened(beside)
+    return {
+      ...cachedFile(served, join(place.cache, file.id), had),
+      fetch,
+      ...(index && { index: { ...index, read: index.fetch } }),
+    }
   }
   const leftOut = unused.map(({ file: { path, bytes }, why }) => ({ path: `${dataset}/${path}`, bytes, why }))
   return { revision, train: train.map(opened), heldOut: heldOut.map(opened), leftOut }

@@ -5,6 +5,7 @@
 
 import * as z from 'zod'
 import type { DataFile } from '../corpus/data-file.js'
+import { Outage } from '../data-error.js'
 
 const positive = z.number().positive()
 
@@ -23,6 +24,8 @@ const fileSchema = z.strictObject({
   /** Set if only this file of an archive is meant, or this sheet of a workbook. */
   member: z.string().optional(),
   sheet: z.string().optional(),
+  /** The size of its index, if it has one. */
+  indexBytes: z.int().nonnegative().optional(),
   /** A hash of its first bytes. Some local files have one, by which a copy of the dataset is recognized. */
   head: z.string().optional(),
 })
@@ -52,6 +55,13 @@ export type ListedSource = z.infer<typeof sourceSchema>
 export type FileList = z.infer<typeof fileListSchema>
 
 export type OpenFile = (file: ListedFile) => Promise<DataFile>
+
+/** A file with the index that the founder saw, or without one that has come since. @throws Outage */
+export function withListedIndex(file: DataFile, { indexBytes }: ListedFile): DataFile {
+  if (indexBytes === undefined) return { ...file, index: undefined }
+  if (file.index?.bytes === indexBytes) return file
+  throw new Outage(`the index of ${file.name} is missing or has changed`, 'put its .idx file back')
+}
 
 /** Enough for several million files. */
 export const maxFileListBytes = 2 ** 28

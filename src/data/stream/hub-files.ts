@@ -39,6 +39,10 @@ export function hubFiles(address: string, splits: SplitRequest, listener: Outage
     )
     const file = (await listed).get(`${hubReference(address).dataset}/${path}`)
     if (file === undefined) throw dataError(`${address} has no file ${path}`, 'check HF_ENDPOINT')
-    return { ...file, read: (start, end) => patiently(() => file.fetch!(start, end)) }
+    const patient = (one: DataFile): DataFile => ({
+      ...one,
+      read: (start, end) => patiently(() => one.fetch!(start, end)),
+    })
+    return { ...patient(file), index: file.index && patient(file.index) }
   }
 }

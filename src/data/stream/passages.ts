@@ -9,7 +9,7 @@ import type { DataFile } from '../corpus/data-file.js'
 import type { CorpusSource } from '../corpus/source.js'
 import type { DocumentStream } from '../formats/document.js'
 import type { Reading } from '../formats/documents.js'
-import { idLayoutOf, idsBetween } from '../formats/token-files.js'
+import { idsOfTokenFile } from '../formats/token-files.js'
 import { plainTokens } from '../tokenizers/special-tokens.js'
 import {
   breakBefore,
@@ -19,7 +19,7 @@ import {
   withStartMark,
 } from '../tokenizers/tokenize.js'
 import { needsWide, type Tokenizer } from '../tokenizers/tokenizer.js'
-import type { ListedFile } from './file-list.js'
+import { type ListedFile, withListedIndex } from './file-list.js'
 import {
   documentsOfSection,
   type ExaminedFile,
@@ -73,7 +73,8 @@ export function passageReader({
   const examined = new Map<string, ExaminedFile>()
   return async function* (section) {
     const file = withKeptHead(await open(section.file))
-    if (ids !== undefined) return yield* passagesOfIds(await idsOf(file, section, ids), file.name, tokenizer)
+    if (ids !== undefined)
+      return yield* passagesOfIds(await idsOf(file, section, ids, tokenizer), file.name, tokenizer)
     const key = `${file.name} ${file.bytes}`
     const known = examined.get(key) ?? (await examineFile(file, reading.column))
     if (section.file.access !== 'whole') examined.set(key, known)
@@ -142,27 +143,23 @@ async function* passagesOfText(
   if (texts.length > 0) yield passageOf(texts)
 }
 
-const idBytesAtOnce = 2 ** 18
-
 async function idsOf(
   file: DataFile,
   section: Section,
   column: string,
-): Promise<AsyncIterable<readonly number[]>> {
+  { endOfText }: Tokenizer,
+): Promise<AsyncIterable<Iterable<number>>> {
   if (column !== 'raw')
     return (await import('../formats/parquet.js')).idsOfParquet(file, column, partOf(section))
-  const layout = await idLayoutOf(file)
-  return (async function* () {
-    for (let at = section.from; at < Math.min(section.to, file.bytes); at += idBytesAtOnce)
-      yield await idsBetween(file, layout, at, Math.min(section.to, at + idBytesAtOnce))
-  })()
+  const part = { from: section.from, wants: (place: number) => place < section.to }
+  return idsOfTokenFile(withListedIndex(file, section.file), endOfText, part)
 }
 
 const passageIds = 2 ** 14
 
 /** Ends each passage with a document, if one ends in it. */
 async function* passagesOfIds(
-  pieces: AsyncIterable<readonly number[]>,
+  pieces: AsyncIterable<Iterable<number>>,
   name: string,
   tokenizer: Tokenizer,
 ): Passages {

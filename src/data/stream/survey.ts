@@ -95,6 +95,7 @@ async function surveySource(
       access: accessOf(file, ids),
       ...(file.member !== undefined && { member: file.member }),
       ...(file.sheet !== undefined && { sheet: file.sheet }),
+      ...(file.index !== undefined && { indexBytes: file.index.bytes }),
     }
     opened.set(one, { ...file, read: file.fetch ?? file.read })
     return one

@@ -223,10 +223,7 @@ describe('Files of token ids', () => {
     },
     'llm.c for GPT-2': { 'fineweb_train_000001.bin': bytesOf(llmc(20240520, 1), Uint16Array.from(ids)) },
     'llm.c for Llama 3': { 'fineweb_train_000001.bin': bytesOf(llmc(20240801, 7), Uint32Array.from(ids)) },
-    Megatron: {
-      'web_text_document.bin': bytesOf(Int32Array.from(ids)),
-      'web_text_document.idx': 'MMIDIDX\0\0\x01\0\0\0\0\0\0\0\x04',
-    },
+    'int32 without a header': { 'web_text_document.bin': bytesOf(Int32Array.from(ids)) },
     'NumPy with uint16': { 'a.npy': npy('<u2', Uint16Array.from(ids)) },
     'NumPy with int64': { 'a.npy': npy('<i8', BigInt64Array.from(ids, BigInt)) },
     'Parquet with padded input_ids': { 'a.parquet': new Uint8Array(parquet) },
