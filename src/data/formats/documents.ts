@@ -14,8 +14,9 @@ import { type ByteStream, openBytes } from './bytes.js'
 import { formatOf } from './detect-format.js'
 import { type DocumentPart, type DocumentStream, type Row, type Rows, wholeDocument } from './document.js'
 import { utf8Of } from './encoding.js'
+import type { FilePart } from './file-part.js'
 import { textsOfLines } from './json-lines.js'
-import { type ListPart, textsOfList, textsOfValues } from './json-list.js'
+import { textsOfList, textsOfValues } from './json-list.js'
 import { withTreesJoined } from './message-trees.js'
 import { messengerError, messengerWarning } from './messengers.js'
 import { streamWithoutNoise, withoutEmbedded, withoutNoise } from './noise.js'
@@ -33,8 +34,8 @@ export interface Reading extends Pick<LearnedLayout, 'speaker' | 'noise' | 'clas
   readonly template?: string
   /** Whether to warn of what will differ in the programs that run an export. */
   readonly checksExport?: boolean
-  /** The section to read, in shares of the file's length, for formats that are not line-based. */
-  readonly part?: ListPart
+  /** The part to read, if the file is Parquet. */
+  readonly part?: FilePart
   /** Receives what is found. */
   readonly found?: CorpusStats
   /** The tokenizer that conversations are written for, if it is known. */
@@ -195,7 +196,7 @@ async function* textsOf(
       return yield* textsOfLines(file, bytes(), records)
     case 'json-list':
       onColumn(column)
-      return yield* textsOfList(file, bytes(), records, part)
+      return yield* textsOfList(file, bytes(), records)
     case 'json-values':
       onColumn(column)
       return yield* textsOfValues(file, bytes(), records)

@@ -8,12 +8,6 @@ import { checkLength, nameOf, textsOfRecord } from './json-record.js'
 import { Nesting } from './nesting.js'
 import type { Records } from './records.js'
 
-/** A section in shares of the file's length. An element belongs to the section in which it begins. */
-export interface ListPart {
-  readonly from: number
-  readonly to: number
-}
-
 /** A byte order mark counts as whitespace. */
 const blank = new Set(Buffer.from(' \t\r\n\ufeff'))
 const isBlank = (bytes: Uint8Array): boolean => bytes.every((byte) => blank.has(byte))
@@ -24,17 +18,10 @@ const isBlank = (bytes: Uint8Array): boolean => bytes.every((byte) => blank.has(
  * @param bytes content of the file, decompressed
  * @throws UserError naming the element if one is neither a string nor an object with a text
  */
-export async function* textsOfList(
-  file: DataFile,
-  bytes: ByteStream,
-  records: Records,
-  { from, to }: ListPart = { from: 0, to: 1 },
-): Rows {
+export async function* textsOfList(file: DataFile, bytes: ByteStream, records: Records): Rows {
   let number = 0
-  for await (const { begin, json } of elementsOf(file, bytes)) {
+  for await (const json of elementsOf(file, bytes)) {
     number += 1
-    if (begin < from * file.bytes) continue
-    if (to < 1 && begin >= to * file.bytes) return
     yield* textsOfRecord({ file, of: 'element', number }, json, records)
   }
 }
@@ -52,23 +39,18 @@ export async function* textsOfValues(file: DataFile, bytes: ByteStream, records:
   }
 }
 
-interface Element {
-  /** Its offset in the file. */
-  readonly begin: number
-  readonly json: Uint8Array
-}
-
 /** Divides a list at its top-level commas. Whether the elements are valid JSON is checked later. */
-async function* elementsOf(file: DataFile, bytes: ByteStream): AsyncGenerator<Element, void, undefined> {
+async function* elementsOf(file: DataFile, bytes: ByteStream): ByteStream {
   let isFirst = true
-  for await (const { begin, json, ends } of splitValues(file, bytes, 'element')) {
+  for await (const { json, ends } of splitValues(file, bytes, 'element')) {
     const isEmpty = isFirst && ends && isBlank(json)
     isFirst = false
-    if (!isEmpty) yield { begin, json }
+    if (!isEmpty) yield json
   }
 }
 
-interface Piece extends Element {
+interface Piece {
+  readonly json: Uint8Array
   /** Whether it is the last element of its list. */
   readonly ends: boolean
 }
@@ -82,7 +64,6 @@ async function* splitValues(
   const nesting = new Nesting()
   let pieces: Uint8Array[] = []
   let pending = 0
-  let offset = 0
   let values = 0
   let number = 1
   for await (const chunk of bytes) {
@@ -96,7 +77,7 @@ async function* splitValues(
         values += 1
         if (!isBlank(json) || (of === 'element' && values > 1)) throw trailingContent({ file, of, number })
       } else {
-        yield { begin: offset + at - json.length, json, ends: event === 'ends' }
+        yield { json, ends: event === 'ends' }
         number += 1
       }
       pieces = []
@@ -105,7 +86,6 @@ async function* splitValues(
     }
     pieces.push(chunk.subarray(start))
     pending += chunk.length - start
-    offset += chunk.length
     checkLength({ file, of, number }, pending)
   }
   if (nesting.depth > 0) throw unfinished(file, of)

@@ -1,14 +1,7 @@
 // Reads columns of Parquet without rounding: hyparquet turns decimals into floats, and cuts times to milliseconds.
-import {
-  type FileMetaData,
-  type ParquetReadOptions,
-  parquetReadObjects,
-  parquetSchema,
-  type SchemaElement,
-  type SchemaTree,
-} from 'hyparquet'
+import type { SchemaElement, SchemaTree } from 'hyparquet'
+import { DEFAULT_PARSERS } from 'hyparquet/src/convert.js'
 import { isObject } from '../../base/records.js'
-import type { Fields } from '../chat/conversation.js'
 import { exactDay, exactDecimal, exactTime, withExactNumbers } from './kept-cells.js'
 
 const unitDigits = { MILLIS: 3, MICROS: 6, NANOS: 9 }
@@ -34,7 +27,8 @@ function writerFor({
   return kind === 'DATE' || type?.type === 'DATE' ? exactDay : undefined
 }
 
-function exactValue(value: unknown, node: SchemaTree): unknown {
+/** Finishes a value that was decoded with `exactDecoding`. */
+export function exactValue(value: unknown, node: SchemaTree): unknown {
   const { element, children } = node
   if (value === null || value === undefined) return null
   if (Array.isArray(value)) return value.map((item) => exactValue(item, node))
@@ -55,24 +49,15 @@ function exactValue(value: unknown, node: SchemaTree): unknown {
   )
 }
 
-export async function exactRows({
-  metadata,
-  ...options
-}: Omit<ParquetReadOptions, 'onComplete' | 'rowFormat'> & { metadata: FileMetaData }): Promise<Fields[]> {
-  const schema = metadata.schema.map((element) =>
-    writerFor(element) ? { ...element, converted_type: undefined, logical_type: undefined } : element,
-  )
-  const parsers = {
-    timestampFromNanoseconds: (ticks: bigint) => exactTime(ticks, 9, false),
-    jsonFromBytes: (bytes?: Uint8Array) =>
-      bytes && JSON.parse(withExactNumbers(Buffer.from(bytes).toString())),
-  }
-  const rows = await parquetReadObjects({
-    ...options,
-    metadata: { ...metadata, schema },
-    parsers,
-    utf8: false,
-  })
-  const root = parquetSchema(metadata)
-  return rows.map((row) => exactValue(row, root) as Fields)
+export const exactParsers = {
+  ...DEFAULT_PARSERS,
+  timestampFromNanoseconds: (ticks: bigint) => exactTime(ticks, 9, false),
+  jsonFromBytes: (bytes?: Uint8Array) => bytes && JSON.parse(withExactNumbers(Buffer.from(bytes).toString())),
 }
+
+/** The options with which the library leaves values as they are stored. */
+export const exactDecoding = (element: SchemaElement) => ({
+  element: writerFor(element) ? { ...element, converted_type: undefined, logical_type: undefined } : element,
+  parsers: exactParsers,
+  utf8: false,
+})

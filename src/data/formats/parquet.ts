@@ -1,47 +1,25 @@
 // Reads Parquet, the format of most Hugging Face datasets: each row of one column is a document.
 import { setImmediate } from 'node:timers/promises'
-import {
-  type AsyncBuffer,
-  type FileMetaData,
-  parquetMetadataAsync,
-  parquetReadObjects,
-  parquetSchema,
-  type SchemaTree,
-} from 'hyparquet'
-import { compressors } from 'hyparquet-compressors'
-import { sum } from '../../base/statistics.js'
-import { UserError } from '../../base/user-error.js'
+import { type FileMetaData, parquetSchema, type SchemaTree } from 'hyparquet'
 import type { DataFile } from '../corpus/data-file.js'
-import { dataError } from '../data-error.js'
 import { featuresKey } from './class-names.js'
 import type { Rows } from './document.js'
-import { exactRows } from './parquet-values.js'
+import { type FilePart, wholeFile } from './file-part.js'
+import { openParquet, rowsOfParquet } from './parquet-rows.js'
 import type { Records } from './records.js'
 
 /** A row group may hold the whole file, so reading pauses within it to show progress and answer the network. */
 const rowsBetweenPauses = 1_000
 
-/** A section in shares of all rows. */
-export interface RowsPart {
-  readonly from: number
-  readonly to: number
-  /** Whether to take the row groups that begin in the section, as a part of a group takes as long to read as all of it. */
-  readonly inWholeGroups?: boolean
-}
-
 /**
- * The texts of one column. Only the footer and that column are read, one row group at a time.
+ * The texts of one column. Only the footer and that column are read, a page at a time.
  *
  * @throws UserError that lists the columns if none matches, or if the column has no text
  */
-export async function* textsOfParquet(
-  file: DataFile,
-  records: Records,
-  part: RowsPart = { from: 0, to: 1 },
-): Rows {
+export async function* textsOfParquet(file: DataFile, records: Records, part = wholeFile): Rows {
   file.onRows?.(0)
-  const buffer = bufferOf(file)
-  const metadata = await orReadError(file, () => parquetMetadataAsync(buffer))
+  const parquet = await openParquet(file)
+  const { metadata } = parquet
   records.useSchema(
     parquetSchema(metadata).children.flatMap(({ element, children }) =>
       children.length > 0 || element.converted_type === 'JSON' ? [element.name] : [],
@@ -50,46 +28,23 @@ export async function* textsOfParquet(
   )
   const { column, columns } = columnsOf(file, metadata, records)
   const unread = namesOf(metadata).filter((name) => !columns.includes(name))
-  const kept = records.keptColumns(columns)
+  const exact = column === null ? records.keptColumns(columns) : []
   if (column !== null) records.onColumn(column)
-  const ranges = rangesOf(metadata, part)
-  const total = sum(ranges.map(({ rowStart, rowEnd }) => rowEnd - rowStart))
   let done = 0
-  for (const range of ranges) {
-    const options = { file: buffer, metadata, columns: [...columns], ...range, compressors }
-    const exact =
-      kept.length === 0 ? [] : await orReadError(file, () => exactRows({ ...options, columns: [...kept] }))
-    for (const [at, row] of (await orReadError(file, () => parquetReadObjects(options))).entries()) {
-      if (column === null) yield records.chatRow(Object.assign(row, exact[at]), unread)
+  for await (const rows of rowsOfParquet(parquet, columns, part, exact))
+    for (const row of rows) {
+      if (column === null) yield records.chatRow(row, unread)
       else yield records.textRow(typeof row[column] === 'string' ? row[column] : '', column, row, unread)
       if (++done % rowsBetweenPauses !== 0) continue
-      file.onRows?.(done / total)
+      file.onRows?.(done / Number(metadata.num_rows))
       await setImmediate()
     }
-  }
   file.onRows?.(1)
-}
-
-/** The rows of a section in each row group. */
-function rangesOf(
-  { num_rows: all, row_groups: groups }: FileMetaData,
-  { from, to, inWholeGroups }: RowsPart,
-) {
-  const [first, end] = [from, to].map((share) => Math.floor(share * Number(all)))
-  let groupEnd = 0
-  return groups.flatMap(({ num_rows: rows }) => {
-    const groupStart = groupEnd
-    groupEnd += Number(rows)
-    if (inWholeGroups)
-      return groupStart >= first && groupStart < end ? { rowStart: groupStart, rowEnd: groupEnd } : []
-    const [rowStart, rowEnd] = [Math.max(first, groupStart), Math.min(end, groupEnd)]
-    return rowStart < rowEnd ? { rowStart, rowEnd } : []
-  })
 }
 
 /** The column with token ids, if the user has named one, or if the file has `input_ids` and no text at all. */
 export async function idColumnOf(file: DataFile, named: string | undefined): Promise<string | null> {
-  const metadata = await orReadError(file, () => parquetMetadataAsync(bufferOf(file)))
+  const { metadata } = await openParquet(file)
   if (named === undefined && metadata.schema.some(({ type }) => type === 'BYTE_ARRAY')) return null
   const name = named ?? 'input_ids'
   const isOfIds = ({ element, children }: SchemaTree): boolean =>
@@ -104,37 +59,13 @@ export async function idColumnOf(file: DataFile, named: string | undefined): Pro
 export async function* idsOfParquet(
   file: DataFile,
   column: string,
-  part: RowsPart,
+  part: FilePart,
 ): AsyncGenerator<number[]> {
-  const buffer = bufferOf(file)
-  const metadata = await orReadError(file, () => parquetMetadataAsync(buffer))
-  const columns = [column, ...namesOf(metadata).filter((name) => name === 'attention_mask')]
-  for (const range of rangesOf(metadata, part))
-    for (const row of await orReadError(file, () =>
-      parquetReadObjects({ file: buffer, metadata, columns, ...range, compressors }),
-    ))
+  const parquet = await openParquet(file)
+  const columns = [column, ...namesOf(parquet.metadata).filter((name) => name === 'attention_mask')]
+  for await (const rows of rowsOfParquet(parquet, columns, part))
+    for (const row of rows)
       yield Array.from(row[column] ?? [], Number).filter((_, i) => Number(row.attention_mask?.[i] ?? 1) !== 0)
-}
-
-const bufferOf = ({ bytes, read }: DataFile): AsyncBuffer => ({
-  byteLength: bytes,
-  slice: async (start, end = bytes) => {
-    const piece = await read(start, Math.min(end, bytes))
-    return piece.buffer.slice(piece.byteOffset, piece.byteOffset + piece.byteLength) as ArrayBuffer
-  },
-})
-
-async function orReadError<T>({ name }: DataFile, read: () => Promise<T>): Promise<T> {
-  try {
-    return await read()
-  } catch (cause) {
-    if (cause instanceof UserError) throw cause
-    throw dataError(
-      `${name} is not a complete Parquet file: ${(cause as Error).message}`,
-      'download the file again, or remove it from the corpus',
-      cause,
-    )
-  }
 }
 
 interface Columns {

@@ -7,7 +7,7 @@ import { type ByteStream, compressionOf, decompressed } from '../formats/bytes.j
 import { formatOf, isLineBased } from '../formats/detect-format.js'
 import type { DocumentStream } from '../formats/document.js'
 import type { Reading } from '../formats/documents.js'
-import type { RowsPart } from '../formats/parquet.js'
+import type { FilePart } from '../formats/file-part.js'
 import type { Section } from './sections.js'
 
 /** A section may be short, so reading begins with little. */
@@ -56,14 +56,7 @@ export async function examineFile(file: DataFile, column: string): Promise<Exami
   return { form, isCompressed, hasLines: false }
 }
 
-/** Beyond this size, a Parquet file is divided only between its row groups. */
-const largeParquetBytes = 2 ** 26
-
-export const partOf = ({ file: { bytes }, from, to, isExact }: Section): RowsPart => ({
-  from: from / bytes,
-  to: Math.min(1, to / bytes),
-  inWholeGroups: bytes > largeParquetBytes && !isExact,
-})
+export const partOf = ({ from, to }: Section): FilePart => ({ from, wants: (place) => place < to })
 
 /** @throws UserError if the file cannot be read */
 export async function* documentsOfSection(
@@ -75,8 +68,7 @@ export async function* documentsOfSection(
   const { from, to } = section
   const file = { ...opened, form }
   if (from === 0 && to === Number.POSITIVE_INFINITY) return yield* documents(file)
-  if (form.kind === 'parquet' || (form.kind === 'json-list' && !isCompressed))
-    return yield* documents(file, partOf(section))
+  if (form.kind === 'parquet') return yield* documents(file, partOf(section))
   if (hasLines) {
     const start = isCompressed ? 0 : Math.max(0, from - 1)
     const bytes = isCompressed ? file.stream!() : bytesFrom(file, start)

@@ -1,0 +1,140 @@
+// Reads a Parquet column within one row group a page at a time, as a group often has 100 MB.
+import { type ColumnChunk, type DecodedArray, readOffsetIndex } from 'hyparquet'
+import { parquetHeader, readPage } from 'hyparquet/src/column.js'
+import { convert } from 'hyparquet/src/convert.js'
+import type { ColumnDecoder } from 'hyparquet/src/types.js'
+import { sum } from '../../base/statistics.js'
+import type { DataFile } from '../corpus/data-file.js'
+
+/** A header may quote its page's least and greatest value, which writers usually limit to 4 kB each. */
+const headerBytes = 2 ** 14
+/** A column up to this size is fetched with one request. */
+const smallBytes = 2 ** 18
+
+interface Page {
+  readonly start: number
+  readonly end: number
+  /** The row after its last. It is NaN for lists in pages of version 1 without an index, whose rows are not counted. */
+  readonly endRow: number
+}
+
+const readerOf = ({ buffer, byteOffset, length }: Uint8Array) => ({
+  view: new DataView(buffer, byteOffset, length),
+  offset: 0,
+})
+
+export class ColumnPages {
+  readonly #start: number
+  readonly #end: number
+  /** The numbers of data pages that use the dictionary, which come first, and of the others; 0 if unknown. */
+  readonly #counts: readonly number[]
+  readonly #pages: Page[] = []
+  #fetched: { start: number; bytes: Uint8Array } = { start: 0, bytes: new Uint8Array() }
+  #dictionary?: DecodedArray
+  /** The values from `row` on. Those before `endRow` are complete, and `page` continues them. */
+  #decoded = { values: [] as unknown[], row: 0, endRow: 0, page: 0 }
+
+  constructor(
+    private readonly read: DataFile['read'],
+    private readonly chunk: ColumnChunk,
+    private readonly rows: number,
+    readonly decoder: ColumnDecoder,
+  ) {
+    const { dictionary_page_offset, data_page_offset, total_compressed_size, encoding_stats } =
+      chunk.meta_data!
+    this.#start = Number(dictionary_page_offset || data_page_offset)
+    this.#end = this.#start + Number(total_compressed_size)
+    const kinds = encoding_stats?.filter(({ page_type }) => page_type !== 'DICTIONARY_PAGE') ?? []
+    this.#counts = [true, false].map((isCoded) =>
+      sum(kinds.map(({ encoding, count }) => (encoding.endsWith('_DICTIONARY') === isCoded ? count : 0))),
+    )
+  }
+
+  /** Where the column can be entered after this page: the row, and the share of its bytes that the rows before take. */
+  async entryAfter(index: number): Promise<{ row: number; share: number }> {
+    const page = sum(this.#counts) === 1 ? undefined : await this.#page(index)
+    if (page === undefined || !(page.endRow < this.rows)) return { row: this.rows, share: 1 }
+    const [coded, plain] = this.#counts
+    const codedRows = (coded > 0 && plain > 0 && (await this.#page(coded - 1))?.endRow) || this.rows
+    const dueLater = (this.#pages[0].start - this.#start) * Math.max(0, 1 - page.endRow / codedRows)
+    return { row: page.endRow, share: (page.end - this.#start - dueLater) / (this.#end - this.#start) }
+  }
+
+  /** The values of these rows, which must come after those of the last call. */
+  async values(from: number, to: number): Promise<unknown[]> {
+    while (this.#decoded.endRow < to) {
+      const { values, row, endRow, page: index } = this.#decoded
+      const page = await this.#page(index)
+      if (page === undefined) throw new Error(`its column ${this.decoder.pathInSchema[0]} lacks some rows`)
+      const first = page.endRow <= from ? page.endRow : Math.min(from, endRow)
+      const kept = values.slice(first - row)
+      if (!(page.endRow <= from)) await this.#decode(page, kept)
+      // The last list of a page without a count may go on in the next one.
+      const open = Number.isNaN(page.endRow) && page.end < this.#end ? 1 : 0
+      this.#decoded = { values: kept, row: first, endRow: first + kept.length - open, page: index + 1 }
+    }
+    return this.#decoded.values.slice(from - this.#decoded.row, to - this.#decoded.row)
+  }
+
+  async #decode({ start, end }: Page, values: unknown[]): Promise<void> {
+    const reader = readerOf(await this.#bytes(start, end))
+    const header = parquetHeader(reader)
+    const { encoding, num_values: count } = (header.data_page_header ?? header.data_page_header_v2)!
+    if (count === 0) return
+    if (encoding.endsWith('_DICTIONARY') && this.#dictionary === undefined) {
+      const entries = readerOf(await this.#bytes(this.#start, this.#pages[0].start))
+      const { data } = readPage(entries, parquetHeader(entries), this.decoder, undefined, undefined, 0)
+      this.#dictionary = convert(data!, this.decoder)
+    }
+    const { data } = readPage(reader, header, this.decoder, this.#dictionary, values, 0)
+    if (data !== values) for (const value of data!) values.push(value)
+  }
+
+  /** Finds a data page in the index, or else by going from header to header. */
+  async #page(index: number): Promise<Page | undefined> {
+    const { offset_index_offset: offset, offset_index_length: length, meta_data: column } = this.chunk
+    const pages = this.#pages
+    if (pages.length === 0 && offset && length) {
+      const all = readOffsetIndex(
+        readerOf(await this.read(Number(offset), Number(offset) + length)),
+      ).page_locations
+      for (const [i, { offset: start, compressed_page_size: bytes }] of all.entries())
+        pages.push({
+          start: Number(start),
+          end: Number(start) + bytes,
+          endRow: Number(all[i + 1]?.first_row_index ?? this.rows),
+        })
+    }
+    for (let start = pages.at(-1)?.end ?? this.#start; pages.length <= index && start < this.#end; ) {
+      const { end, type, data_page_header: v1, data_page_header_v2: v2 } = await this.#header(start)
+      const rows = v2?.num_rows ?? (Number(column!.num_values) === this.rows ? v1?.num_values : undefined)
+      if (type !== 'DICTIONARY_PAGE')
+        pages.push({ start, end, endRow: (pages.at(-1)?.endRow ?? 0) + (rows ?? Number.NaN) })
+      start = end
+    }
+    return pages[index]
+  }
+
+  async #header(start: number) {
+    for (let length = headerBytes; ; length *= 16) {
+      const reader = readerOf(await this.#bytes(start, Math.min(this.#end, start + length), 0))
+      try {
+        const header = parquetHeader(reader)
+        if (!(header.compressed_page_size >= 0)) throw new Error('a page has no size')
+        return { ...header, end: start + reader.offset + header.compressed_page_size }
+      } catch (error) {
+        if (start + length >= this.#end) throw error
+      }
+    }
+  }
+
+  /** Fetches the next header together with a page, to save a request. */
+  async #bytes(start: number, end: number, ahead = headerBytes): Promise<Uint8Array> {
+    if (start < this.#fetched.start || end > this.#fetched.start + this.#fetched.bytes.length) {
+      const isWhole = this.#end - this.#start <= smallBytes || sum(this.#counts) === 1
+      const [from, to] = isWhole ? [this.#start, this.#end] : [start, Math.min(this.#end, end + ahead)]
+      this.#fetched = { start: from, bytes: await this.read(from, to) }
+    }
+    return this.#fetched.bytes.subarray(start - this.#fetched.start, end - this.#fetched.start)
+  }
+}
