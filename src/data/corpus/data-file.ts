@@ -48,6 +48,8 @@ export interface DataFile {
   readonly bytes: number
   /** Modification time in ms since 1970, for local files only. */
   readonly changed?: number
+  /** For local files: differs after any change, even one that keeps the size and the modification time. */
+  readonly stamp?: string
   /** If this is a section of a larger file: the offset where the section begins. */
   readonly from?: number
   /** Set if it is skipped when it cannot be read, as is a document that happens to lie in a folder. */
@@ -80,12 +82,13 @@ export const indexPathOf = (path: string): string | null =>
 /** @throws UserError if it does not exist or may not be read */
 export async function localFile(path: string): Promise<DataFile> {
   try {
-    const { size, mtimeMs } = await stat(path)
+    const { size, mtimeMs, ctimeMs, ino } = await stat(path)
     const index = indexPathOf(path)
     return {
       name: path,
       bytes: size,
       changed: mtimeMs,
+      stamp: `${ino} ${size} ${mtimeMs} ${ctimeMs}`,
       ...(index !== null && existsSync(index) && { index: await localFile(index) }),
       read: (start, end) => readLocal(path, start, end),
       since: () => sinceThen(path, size, mtimeMs),

@@ -127,6 +127,7 @@ export async function filesIn(file: DataFile): Promise<readonly DataFile[]> {
         name: `${file.name}/${member}`,
         member,
         changed: file.changed,
+        stamp: file.stamp,
         ...archive.file(member),
       }))
   } catch (error) {

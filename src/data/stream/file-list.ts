@@ -1,7 +1,7 @@
 // The files of a streamed dataset as its founder saw them.
 //
-// Every peer derives the order of the data from this list, and not from the files themselves. So a file may be damaged
-// or repaired, and a folder may grow, without changing which worker reads what.
+// Every peer derives the order of the data from this list, and not from the files themselves. So a folder may grow
+// without changing which worker reads what.
 
 import * as z from 'zod'
 import type { DataFile } from '../corpus/data-file.js'
@@ -26,8 +26,8 @@ const fileSchema = z.strictObject({
   sheet: z.string().optional(),
   /** The size of its index, if it has one. */
   indexBytes: z.int().nonnegative().optional(),
-  /** A hash of its first bytes. Some local files have one, by which a copy of the dataset is recognized. */
-  head: z.string().optional(),
+  /** A hash of its content, by which a copy is recognized and a change is noticed. */
+  digest: z.string().optional(),
 })
 
 const sourceSchema = z.strictObject({

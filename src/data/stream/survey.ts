@@ -21,7 +21,7 @@ import { formatReference, hubReference } from '../hub/reference.js'
 import { joined } from '../tokenizers/tokenize.js'
 import { needsWide, type Tokenizer } from '../tokenizers/tokenizer.js'
 import type { Access, FileList, ListedFile, ListedSource } from './file-list.js'
-import { headOf } from './local-files.js'
+import { digestsOf, pathOf } from './local-files.js'
 import { passageReader, UnfitDataset } from './passages.js'
 import { lengthOf, type Section, sectionsOf } from './sections.js'
 
@@ -52,8 +52,6 @@ const validationTokens = 2 ** 19
 const validationSections = { local: 128, hub: 32 }
 /** The sample from which the length is estimated. */
 const estimate = { sections: 8, bytes: 2 ** 17 }
-/** The number of files by whose first bytes a copy of a local source is recognized. */
-const recognizedFiles = 32
 const readAtOnce = 16
 
 /** @throws UserError if a source cannot be read at all */
@@ -88,9 +86,8 @@ async function surveySource(
   const root = address === undefined ? rootOf(corpus) : hubReference(corpus).dataset
   const opened = new Map<ListedFile, DataFile>()
   const listed = (file: DataFile): ListedFile => {
-    const inside = [file.member, file.sheet].map((name) => (name === undefined ? '' : `/${name}`)).join('')
     const one = {
-      path: relative(root, file.name.slice(0, file.name.length - inside.length)).replaceAll(sep, '/'),
+      path: relative(root, pathOf(file)).replaceAll(sep, '/'),
       bytes: file.bytes,
       access: accessOf(file, ids),
       ...(file.member !== undefined && { member: file.member }),
@@ -102,7 +99,7 @@ async function surveySource(
   }
   const [train, validation] = [files.train.map(listed), files.heldOut.map(listed)]
   if (address === undefined)
-    for (const file of spread(train, recognizedFiles)) file.head = await headOf(opened.get(file)!)
+    for (const [i, digest] of (await digestsOf(files.train)).entries()) train[i].digest = digest
   const compressed = train.filter(({ access }) => access === 'compressed')
   const source = {
     address,

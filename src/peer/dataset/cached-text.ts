@@ -83,7 +83,7 @@ function keyOf(
   { data, tokenizer, context }: TextOptions,
 ): string {
   const facts = (files: readonly DataFile[]) =>
-    files.map(({ name, bytes, changed = 0 }) => [name, bytes, changed])
+    files.map(({ name, bytes, stamp = '' }) => [name, bytes, stamp])
   const { column = null, template, classes, heldOut: share } = data
   const text = canonicalJson({
     files: [facts(train), facts(heldOut)],

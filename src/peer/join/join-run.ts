@@ -128,9 +128,12 @@ export async function foundNewRun(
   const { run, ...continued } = await continuationOf(text, listener, launch)
   for (const notice of [exportNotice(run, dataset), repetitionNotice(run, dataset)])
     if (notice !== null) reporter.warn(notice)
-  const { heldOut } = dataset.tokens
+  const {
+    times,
+    tokens: { heldOut },
+  } = dataset
   if (dataset.stream !== undefined && !isPrivate(run) && isArray(heldOut))
-    await storeStreamFiles(runPaths(options.folder), { fileList: dataset.stream.fileList, heldOut })
+    await storeStreamFiles(runPaths(options.folder), { fileList: dataset.stream.fileList, heldOut, times })
   const external = isExternal(run) ? await foundExternal(run, options, { reporter, stop }) : undefined
   const start = external?.start ?? { ...(await warmStartOf(run, dataset, listener)), ...continued }
   const steps = options.isStopTyped ? null : external?.program?.hello.steps

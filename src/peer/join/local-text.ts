@@ -110,7 +110,8 @@ async function commonText(
     const open = (access: StreamAccess) => knownStream(run.data, access, { ...wanted, manifest }, files)
     // A holder only passes the list of files and the validation set on to peers that join.
     if (needsNoData(options, run)) return open('members')
-    return open(corpus === null && isMissingHere(path) ? 'hub' : { corpus: path }).catch((error) => {
+    const own = { corpus: path, paths, isFounder: options.founder }
+    return open(corpus === null && isMissingHere(path) ? 'hub' : own).catch((error) => {
       if (!(error instanceof UserError && mayBeOutdated)) throw error
       reporter.warn(error.message)
       return open('hub')

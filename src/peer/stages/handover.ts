@@ -67,9 +67,9 @@ export async function handOver(folder: string, previous: Genesis, change: StageC
       const { log } = await ReplicaLog.open(own.journal, entryCodec)
       await log.persist({ term: ledger.term, vote: null, epoch: ledger.configuration.epoch }, [])
       await log.close()
-      const { stream, tokens } = change.dataset ?? {}
+      const { stream, tokens, times } = change.dataset ?? {}
       if (stream && tokens && isArray(tokens.heldOut) && !isPrivate(genesis.run))
-        await storeStreamFiles(runPaths(next), { fileList: stream.fileList, heldOut: tokens.heldOut })
+        await storeStreamFiles(runPaths(next), { fileList: stream.fileList, heldOut: tokens.heldOut, times })
       const { sign } = keyPairOfIdentity(founder.key)
       const revoked = keysOf({ ...ledger.revoked, ...(await revokedBetweenRuns(folder)) })
       return asNextStage(genesis, previous, sign, { revoked })

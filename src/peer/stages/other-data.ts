@@ -13,11 +13,12 @@ import { checkShards } from '../dataset/fitted-run.js'
 import { loadDataset } from '../dataset/load-dataset.js'
 import { canGrow } from '../dataset/packed-text.js'
 import { loadOwnText, revisionOf, unfitted, withoutIdentity } from '../dataset/site-dataset.js'
+import { hasStoredSources } from '../dataset/stream/known-stream.js'
 import { portableRun } from '../join/founding.js'
 import { loadSiteKey } from '../join/site-key.js'
 import { withData } from '../join/stored-files.js'
 import { lockPeer } from '../store/folder-lock.js'
-import { peerPaths, textsBeside } from '../store/run-paths.js'
+import { peerPaths, runPaths, textsBeside } from '../store/run-paths.js'
 import { founderIn, type StageChange } from './handover.js'
 import { storedLedger } from './stored-replica.js'
 
@@ -48,7 +49,9 @@ export async function changeOfData(
   // What would be streamed in a new run may be what this one has read whole.
   const mayBeSame = manifest.stream && !stream && manifest.stream.tokens < 2 * trainTokens
   const whole = mayBeSame ? await load(false).catch(() => dataset) : dataset
-  if (whole.manifest.content === content) return null
+  // The list of a large stream does not show every edit.
+  const isSame = whole.manifest.content === content
+  if (isSame && (!stream || (await hasStoredSources(runPaths(folder), data.corpus)))) return null
   if (samplesOf(manifest) !== samplesOf(genesis.data))
     throw new UserError(
       'data',

@@ -23,6 +23,8 @@ export interface RunPaths {
   readonly fileList: string
   /** Its validation set. That is text, so it is not among the checkpoints, which people pass on. */
   readonly validationSet: string
+  /** When this machine's copies of those files were last modified. */
+  readonly fileTimes: string
   /** The run's tokenizer, if not every machine has it. It is beside the checkpoints, which need it. */
   readonly tokenizer: string
   /** The file of the run's own model, if it trains one; also beside the checkpoints. */
@@ -95,6 +97,7 @@ export const spareKeysBeside = (root: string, invitation: string): string =>
 export const streamPaths = (checkpoints: string) => ({
   fileList: join(checkpoints, 'files.json'),
   validationSet: join(checkpoints, '..', 'validation.tokens'),
+  fileTimes: join(checkpoints, '..', 'file-times.json'),
 })
 
 export function runPaths(root: string): RunPaths {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { localFile } from '../../../src/data/corpus/data-file.js'
 import { filesIn } from '../../../src/data/documents/read.js'
-import { isCopyOf } from '../../../src/data/stream/local-files.js'
+import { compareCopy } from '../../../src/data/stream/local-files.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
 import { xlsxOf, zipOf } from '../documents/written.js'
 import { datasetFolder, documents, jsonLines, namesIn, openStream } from './streams.js'
@@ -18,7 +18,7 @@ describe('A streamed archive', () => {
   const archive = zipOf({ './web/a.jsonl': jsonLines(large), 'b.txt': small.join('\n') })
   const namesRead = async (corpus: string) => {
     const { allTokens, list, damage } = await openStream(corpus)
-    assert.ok(await isCopyOf(list.sources[0], corpus))
+    assert.equal(await compareCopy(list.sources[0], corpus, { times: {}, newData: '' }), 'same')
     assert.deepEqual(damage, [])
     return namesIn(byteTokenizer.decode(await allTokens())).sort()
   }

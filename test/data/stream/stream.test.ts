@@ -164,21 +164,13 @@ describe('A streamed dataset', () => {
     assert.ok(sections.every(({ from, to }) => from <= to - from))
   })
 
-  it('skips the damaged part of a file, and reads it once it is repaired', async () => {
+  it('skips the damaged part of a file', async () => {
     const whole = gzipSync(jsonLines(documents('late', 9_000)))
     const folder = write({ 'a.jsonl': jsonLines(texts), 'b.json.gz': whole.subarray(0, whole.length / 2) })
     const stream = await openStream(folder, { shards: 1, blockTokens: 2 ** 14 })
     const before = new Set(namesIn(stream.textOf(await stream.blocksOf(0))))
     assert.match(stream.damage[0], /b\.json\.gz is not a complete gzip file/)
     assert.ok(names.every((name) => before.has(name)) && !before.has('<late 8999>'))
-    write({ 'b.json.gz': whole })
-    assert.equal(new Set(namesIn(stream.textOf(await stream.blocksOf(0)))).size, 10_500)
-  })
-
-  it('fails if all files have gone', async () => {
-    const stream = await openStream(write({ 'a.jsonl': jsonLines(texts) }))
-    write({ 'a.jsonl': '' })
-    await assert.rejects(stream.blocksOf(0), { message: /none of the files .* can be read/ })
   })
 
   it('names the column if no document has the one that is asked for', async () => {

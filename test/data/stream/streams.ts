@@ -85,7 +85,7 @@ export async function openStream(corpus: string, settings: Settings = {}) {
       documents: documentReader({}, tokenizer),
       ids: source.ids,
       isApart,
-      open: localFiles(found[i].corpus),
+      open: localFiles(found[i].corpus, { times: {}, newData: 'add --new-data' }),
     }),
     onDamage: (_: unknown, { message }: Error) => damage.push(message),
   }))

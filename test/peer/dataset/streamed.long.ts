@@ -217,16 +217,21 @@ describe('A run on a streamed dataset', () => {
       for (const [block, text] of again) assert.equal(served.get(block) ?? text, text)
     })
 
-  it('skips a truncated file with a warning, accepts its repair, and refuses another dataset', async () => {
+  it('skips a truncated file with a warning, and refuses its repair and another dataset', async () => {
     const swarm = tinySwarm({ ...endless, data: { shards: 1, tokens: 20_000, heldOut: 0 }, localSteps: 50 })
     const options = { name: 'anser', founder: true, swarm, corpus: await localFolder(true), ...real }
     const first = nest.start(options)
     await first.next('warning', ({ message }) =>
-      /4\.json\.gz is not a complete gzip file.*goes on without/.test(message),
+      /4\.json\.gz is not a complete gzip file.*goes on without.*--new-data/.test(message),
     )
     await first.next('applied')
     await first.stop()
     await localFolder(false)
+    await assert.rejects(nest.start({ ...options, resume: true }).ended, {
+      message: /4\.json\.gz differs from the file that the run began with/,
+      remedy: /--new-data$/,
+    })
+    await localFolder(true)
     const second = nest.start({ ...options, resume: true, stopAfter: first.of('applied').length + 2 })
     assert.equal((await second.ended).kind, 'finished')
     assert.equal(second.of('sample').length, 1)

@@ -12,7 +12,7 @@ import { UserError } from '../../../base/user-error.js'
 import { hubDataset, silentListener } from '../../../data/corpus/source.js'
 import { isHubReference, withoutRevision } from '../../../data/hub/reference.js'
 import { type FileList, maxFileListBytes, parseFileList } from '../../../data/stream/file-list.js'
-import { isCopyOf } from '../../../data/stream/local-files.js'
+import { compareCopy, type FileTimes, type LocalCopy } from '../../../data/stream/local-files.js'
 import { openRunTokenizer } from '../../../data/tokenizers/open-tokenizer.js'
 import { MemberBlocks } from '../../../protocol/inner/member-blocks.js'
 import type { BulkName } from '../../../protocol/ports/mesh.js'
@@ -25,22 +25,32 @@ import { bytesNamed, type CorpusFetch, fetchFromMembers, onSharedMemory } from '
 import { DatasetStream, formatOf, type StreamManifest, streamedDataset } from './dataset-stream.js'
 import { ReaderThreads } from './reader-threads.js'
 
-export type StreamPaths = Pick<RunPaths, 'fileList' | 'validationSet'>
+export type StreamPaths = Pick<RunPaths, 'fileList' | 'fileTimes' | 'validationSet'>
 
 /** What a run knows about its streamed dataset besides the manifest. */
 export interface StreamFiles {
   readonly fileList: Uint8Array
   readonly heldOut: TokenArray
+  readonly times?: FileTimes
 }
 
 export async function storeStreamFiles(
   paths: StreamPaths,
-  { fileList, heldOut }: StreamFiles,
+  { fileList, heldOut, times = {} }: StreamFiles,
 ): Promise<void> {
   await mkdir(dirname(paths.fileList), { recursive: true })
   await writeFileAtomically(paths.fileList, [fileList])
   await writeFileAtomically(paths.validationSet, [bytesUnder(heldOut.slice())])
+  if (Object.keys(times).length > 0) await storeTimes(paths, times)
 }
+
+const storeTimes = ({ fileTimes }: StreamPaths, times: FileTimes): Promise<void> =>
+  writeFileAtomically(fileTimes, [Buffer.from(JSON.stringify(times))])
+
+const storedTimes = ({ fileTimes }: StreamPaths): Promise<FileTimes> =>
+  readFile(fileTimes, 'utf8')
+    .then(JSON.parse)
+    .catch(() => ({}))
 
 /** Reads the stored files that describe a stream; null unless both are stored and undamaged. */
 export async function storedStreamFiles(
@@ -65,25 +75,48 @@ export async function fetchStreamFiles(wanted: CorpusFetch, manifest: StreamMani
   return { fileList, heldOut: onSharedMemory(heldOut, isWide) }
 }
 
-/** Whether a corpus names the sources of a list, in the same order. Sources on the hub may be at another commit. */
-async function hasSources({ sources }: FileList, corpus: string): Promise<boolean> {
+/** Compares a corpus with the sources of a list, in their order. Those on the hub may be at another commit. @throws ChangedFile */
+async function compareSources({ sources }: FileList, corpus: string, copy: LocalCopy) {
   const given = sourcesOf(corpus).map((source) => source.corpus)
-  const areSame = sources.map((source, i) => {
+  const found = sources.map((source, i) => {
     if (given.length !== sources.length || isHubReference(given[i]) !== (source.address !== undefined))
-      return false
-    return source.address === undefined
-      ? isCopyOf(source, given[i])
-      : withoutRevision(source.address) === withoutRevision(given[i])
+      return 'other'
+    if (source.address === undefined) return compareCopy(source, given[i], copy)
+    return withoutRevision(source.address) === withoutRevision(given[i]) ? 'same' : 'other'
   })
-  return (await Promise.all(areSame)).every(Boolean)
+  return Promise.all(found)
 }
 
-/** The same for the list that a run has stored; false if it has none. */
-export const hasStoredSources = ({ fileList }: StreamPaths, corpus: string): Promise<boolean> =>
-  readFile(fileList).then(
-    (bytes) => hasSources(parseFileList(bytes), corpus),
-    () => false,
-  )
+/** Whether a corpus has all files of the list that a run has stored, unchanged; false if it has no list. */
+export async function hasStoredSources(paths: StreamPaths, corpus: string): Promise<boolean> {
+  const copy = { times: await storedTimes(paths), newData: '' }
+  return readFile(paths.fileList)
+    .then((bytes) => compareSources(parseFileList(bytes), corpus, copy))
+    .then(
+      (found) => found.every((one) => one === 'same'),
+      () => false,
+    )
+}
+
+interface OwnCopy {
+  readonly corpus: string
+  readonly paths: RunPaths
+  readonly isFounder: boolean
+}
+
+/** Missing files are left to the reader, which waits for them. @throws UserError if the corpus is not the list's */
+async function checkedTimes(list: FileList, { corpus, paths, isFounder }: OwnCopy): Promise<FileTimes> {
+  const times = await storedTimes(paths)
+  const known = Object.keys(times).length
+  const newData = isFounder
+    ? `go on with the new data: skein up --resume --out ${quoted(paths.root)} --corpus ${quoted(corpus)} --new-data`
+    : 'leave out --corpus to get the tokens from members'
+  if ((await compareSources(list, corpus, { times, newData })).includes('other'))
+    throw otherDataset(corpus, list)
+  checkShares(list, corpus)
+  if (Object.keys(times).length > known) await storeTimes(paths, times)
+  return times
+}
 
 /** @throws UserError if a mixture gives the sources of a list other shares than they have */
 function checkShares({ sources }: FileList, corpus: string): void {
@@ -100,9 +133,9 @@ function checkShares({ sources }: FileList, corpus: string): void {
 }
 
 /** Where a peer gets a streamed dataset from: a corpus that is on this machine, the hub if it can, or members. */
-export type StreamAccess = { readonly corpus: string } | 'hub' | 'members'
+export type StreamAccess = OwnCopy | 'hub' | 'members'
 
-/** @throws UserError if the corpus is another dataset */
+/** @throws UserError if the corpus is another dataset, or has changed */
 export async function knownStream(
   data: DataConfig,
   access: StreamAccess,
@@ -112,8 +145,7 @@ export async function knownStream(
   const { manifest, mesh, reporter } = wanted
   const list = parseFileList(fileList)
   const corpus = typeof access === 'object' ? access.corpus : null
-  if (corpus !== null && !(await hasSources(list, corpus))) throw otherDataset(corpus, list)
-  if (corpus !== null) checkShares(list, corpus)
+  const times = typeof access === 'object' ? await checkedTimes(list, access) : {}
   const isOnHub = list.sources.every(({ address }) => address !== undefined)
   const isReadable =
     access !== 'members' && (corpus !== null || isOnHub) && (await reachesHub(list, data, wanted))
@@ -124,7 +156,7 @@ export async function knownStream(
   const format = formatOf(manifest)
   const places = sourcesOf(corpus ?? '').map((source) => source.corpus)
   const source = isReadable
-    ? new ReaderThreads({ data, fileList, places, format }, (message) => reporter.warn(message))
+    ? new ReaderThreads({ data, fileList, places, times, format }, (message) => reporter.warn(message))
     : new MemberBlocks(mesh, format, setTimeout)
   const stream = new DatasetStream(source, manifest, fileList)
   return streamedDataset(

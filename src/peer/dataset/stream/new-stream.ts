@@ -9,6 +9,7 @@ import type { CorpusListener } from '../../../data/corpus/source.js'
 import { summarizeSample } from '../../../data/corpus/summary.js'
 import { dataManifest, nameOfTokens, readerStamp } from '../../../data/manifest.js'
 import { fileListBytes } from '../../../data/stream/file-list.js'
+import { type FileTimes, timesOf } from '../../../data/stream/local-files.js'
 import { HasConversations } from '../../../data/stream/passages.js'
 import { type FoundSource, surveyDataset } from '../../../data/stream/survey.js'
 import type { Tokenizer } from '../../../data/tokenizers/tokenizer.js'
@@ -39,6 +40,7 @@ export const suitsStreaming = ({ stop }: RunConfig, [{ files }]: readonly FoundS
 export interface Surveyed {
   readonly fileList: Uint8Array
   readonly places: readonly string[]
+  readonly times: FileTimes
   readonly heldOut: TokenArray
   /** The estimated number of training tokens in all files. */
   readonly tokens: number
@@ -98,14 +100,14 @@ export async function surveyedDataset(
     sources: shares,
   })
   const places = sources.map(({ corpus }) => corpus)
-  const surveyed: Surveyed = { fileList, places, heldOut, tokens }
+  const surveyed: Surveyed = { fileList, places, times: timesOf(train), heldOut, tokens }
   return { tokens: split, tokenizer, manifest, source: data.corpus, sample, surveyed }
 }
 
 /** Opens the stream of a dataset that has been surveyed. @param known its manifest, with the size of its rows */
 export function newStream(
   { data, model }: RunConfig,
-  { fileList, places, heldOut, tokens }: Surveyed,
+  { fileList, places, times, heldOut, tokens }: Surveyed,
   known: DataManifest,
   listener: CorpusListener,
 ) {
@@ -115,8 +117,9 @@ export function newStream(
   const rows = Math.ceil(Math.min(usualBlockTokens, tokens / data.shards / leastBlocks) / inRow)
   const stream = { heldOut: nameOfTokens([heldOut]), blockTokens: context * Math.max(2, rows), tokens }
   const manifest = { ...known, stream }
-  const threads = new ReaderThreads({ data, fileList, places, format: formatOf(manifest) }, (message) =>
-    listener.warn(message),
+  const threads = new ReaderThreads(
+    { data, fileList, places, times, format: formatOf(manifest) },
+    (message) => listener.warn(message),
   )
   return { manifest, stream: new DatasetStream(threads, manifest, fileList) }
 }

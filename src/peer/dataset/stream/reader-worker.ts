@@ -6,12 +6,13 @@ import { documentReader } from '../../../data/corpus/source.js'
 import { usualColumn } from '../../../data/formats/columns.js'
 import { parseFileList } from '../../../data/stream/file-list.js'
 import { hubFiles } from '../../../data/stream/hub-files.js'
-import { localFiles } from '../../../data/stream/local-files.js'
+import { type FileTimes, localFiles } from '../../../data/stream/local-files.js'
 import { passageReader } from '../../../data/stream/passages.js'
 import { type Section, sectionsByShard } from '../../../data/stream/sections.js'
 import { ShardReader } from '../../../data/stream/shard-reader.js'
 import { openRunTokenizer } from '../../../data/tokenizers/open-tokenizer.js'
 import type { DataConfig } from '../../../protocol/swarmfile/data-schema.js'
+import { isPrivate } from '../../../protocol/swarmfile/private.js'
 import type { BlockFormat } from '../../../protocol/wire/block.js'
 
 export interface ReaderSetup {
@@ -19,6 +20,7 @@ export interface ReaderSetup {
   readonly fileList: Uint8Array
   /** The path of each source on this machine. It is not needed for those on the hub. */
   readonly places: readonly string[]
+  readonly times: FileTimes
   readonly format: BlockFormat
 }
 
@@ -29,16 +31,21 @@ export type ReaderNotice =
 
 const tell = (notice: ReaderNotice): void => parentPort?.postMessage({ notice } satisfies Report)
 
-async function openReader({ data, fileList, places, format }: ReaderSetup): Promise<ShardReader> {
+async function openReader({ data, fileList, places, times, format }: ReaderSetup): Promise<ShardReader> {
   const list = parseFileList(fileList)
   const tokenizer = await openRunTokenizer(data)
   const reading = { column: data.column ?? usualColumn, template: data.template }
   const documents = documentReader(data, tokenizer)
   const waiting = (cause: string | null) => tell({ waiting: cause })
   const listener = { waiting, warn: waiting, fetching: () => {} }
+  const newData = isPrivate({ data })
+    ? 'stop this peer and resume it, to go on with the files as they are then'
+    : 'let the founder stop the run and go on with the new data: skein up --resume --out RUN-FOLDER --new-data'
   const sources = list.sources.map((source, i) => {
     const open =
-      source.address === undefined ? localFiles(places[i]) : hubFiles(source.address, data, listener)
+      source.address === undefined
+        ? localFiles(places[i], { times, newData })
+        : hubFiles(source.address, data, listener)
     return {
       share: source.share,
       sections: sectionsByShard(source, list),
@@ -53,7 +60,7 @@ async function openReader({ data, fileList, places, format }: ReaderSetup): Prom
       onDamage: ({ file }: Section, { message, remedy }: UserError) =>
         tell({
           topic: `${i} ${file.path}`,
-          warning: `${message}. Training goes on without the parts that cannot be read. To repair it, ${remedy}.`,
+          warning: `${message}. Training goes on without the parts that cannot be read. To use them too, ${remedy}, and ${newData}`,
         }),
     }
   })
