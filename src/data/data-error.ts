@@ -16,22 +16,16 @@ export class MissingColumn extends UserError {
 
 /** The files of a streamed dataset cannot be had at the moment. Unlike damage, this never makes a run skip them. */
 export class Outage extends UserError {
+  /** Tells it from other errors once it has left its thread. */
+  readonly code = 'outage'
+
   constructor(message: string, remedy: string, cause?: unknown) {
     super('data', message, remedy, { cause })
   }
 }
 
-/** A part of a file could not be downloaded. */
-export class DownloadFailed extends UserError {
-  /** @param isDamaged whether the server says that the file is missing, or gives less of it than it has listed */
-  constructor(
-    message: string,
-    readonly isDamaged: boolean,
-    cause: unknown,
-  ) {
-    super('data', message, 'run the command again: it continues from there', { cause })
-  }
-}
+/** The hub says that it does not have a revision, or a file at a commit. */
+export class NotOnHub extends Outage {}
 
 /** The entry for a file that is skipped. It leaves the path out of the reason, so that equal reasons are listed together. */
 export const skippedFor = ({ message, remedy }: UserError, path: string, bytes?: number): LeftOut => ({

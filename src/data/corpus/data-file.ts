@@ -50,6 +50,8 @@ export interface DataFile {
   readonly changed?: number
   /** For local files: differs after any change, even one that keeps the size and the modification time. */
   readonly stamp?: string
+  /** For a file on the hub: the first 16 hex digits of its hash, and then those of its index. */
+  readonly digest?: string
   /** If this is a section of a larger file: the offset where the section begins. */
   readonly from?: number
   /** Set if it is skipped when it cannot be read, as is a document that happens to lie in a folder. */

@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises'
 import { datasetInfo, HubApiError, listFiles, modelInfo } from '@huggingface/hub'
 import * as z from 'zod'
 import type { UserError } from '../../base/user-error.js'
-import { dataError } from '../data-error.js'
+import { dataError, NotOnHub } from '../data-error.js'
 import { writeToCache } from './cache.js'
 import {
   accessTo,
@@ -123,7 +123,7 @@ async function filesOf({ type, name, revision }: Repository, place: HubEndpoint)
 const shelves = { dataset: '/datasets', model: '/models' } as const
 
 const noRevision = (repository: Repository, place: HubEndpoint): UserError =>
-  dataError(
+  new NotOnHub(
     `the ${repository.type} ${repository.name} has no revision ${repository.revision}`,
     `see ${pageOf(repository, place)}/commits for those it has, or leave out @${repository.revision}`,
   )

@@ -4,13 +4,13 @@ import type { EnvHttpProxyAgent } from 'undici'
 import { proxySettings } from '../../base/node/proxy-settings.js'
 import { skeinCache } from '../../base/node/user-cache.js'
 import { UserError } from '../../base/user-error.js'
-import { dataError } from '../data-error.js'
+import { dataError, Outage } from '../data-error.js'
 import { huggingFaceCache, isEnabled, loginToken } from './huggingface-home.js'
 import { type Waiting, withRetries } from './rate-limit.js'
 import type { Repository } from './reference.js'
 
 /** The hub's address, the user's token, and the folder for downloads. */
-export interface HubEndpoint {
+export interface HubEndpoint extends Pick<Waiting, 'isStreaming'> {
   readonly endpoint: string
   readonly token: string | undefined
   readonly cache: string
@@ -48,6 +48,7 @@ export async function hubEndpoint(env: NodeJS.ProcessEnv, waiting: Waiting): Pro
     ...cachesOf(env),
     isOffline: isEnabled(env.HF_HUB_OFFLINE || env.TRANSFORMERS_OFFLINE),
     pauseMs,
+    isStreaming: waiting.isStreaming,
     fetch: login === undefined ? ask : orAnonymously(ask),
     warn,
   }
@@ -91,7 +92,7 @@ export const addressOf = (repository: Repository, path: string, place: HubEndpoi
   `${pageOf(repository, place)}/resolve/${repository.revision}/${path.split('/').map(encodeURIComponent).join('/')}`
 
 /** The hub was not asked, or could not answer. */
-export class HubUnreachable extends UserError {
+export class HubUnreachable extends Outage {
   /** @param why the same in a few words */
   constructor(
     readonly why: string,
@@ -99,7 +100,7 @@ export class HubUnreachable extends UserError {
     remedy: string,
     cause?: unknown,
   ) {
-    super('data', message, remedy, { cause })
+    super(message, remedy, cause)
   }
 }
 
@@ -117,8 +118,8 @@ export function checkOnline(what: string, { isOffline }: HubEndpoint): void {
 export const LOG_IN = 'log in with `hf auth login`, or set HF_TOKEN to an access token'
 
 /** The error for a gated repository, whose files can be listed but not downloaded without access. */
-export const gated = (repository: Repository, place: HubEndpoint, cause?: HubApiError): UserError =>
-  dataError(
+export const gated = (repository: Repository, place: HubEndpoint, cause?: HubApiError): Outage =>
+  new Outage(
     `${repository.name} is only available to users who have accepted its conditions${place.token === undefined ? '' : ', and your access token does not show that you have'}`,
     `accept them at ${pageOf(repository, place)} and wait until access is granted; then ${LOG_IN} of that account that may read gated repositories`,
     cause,

@@ -63,6 +63,7 @@ export async function openHubDataset(
     return {
       ...cachedFile(served, join(place.cache, file.id), had),
       fetch,
+      digest: file.id.slice(0, 16) + (index?.digest ?? ''),
       ...(index && { index: { ...index, read: index.fetch } }),
     }
   }

@@ -1,7 +1,7 @@
 // Fetches ranges of a file on the hub, and retries those that arrive incomplete.
 import { setTimeout } from 'node:timers/promises'
 import { downloadFile, type HubApiError } from '@huggingface/hub'
-import { DownloadFailed } from '../data-error.js'
+import { NotOnHub, Outage } from '../data-error.js'
 import { reusingLink } from './download-link.js'
 import {
   accessTo,
@@ -40,7 +40,20 @@ export function rangesOf(
     file ??= open()
     const part = new Uint8Array((await (await file)?.slice(start, end).arrayBuffer()) ?? [])
     if (part.length === end - start) return part
-    throw new ShortAnswer(`received only ${part.length} of ${end - start} bytes`)
+    throw new Error(`received only ${part.length} of ${end - start} bytes`)
+  }
+  const interrupted = (at: number, cause: unknown): Outage => {
+    const message = `the download of ${name}/${path} stopped after ${at} of ${bytes} bytes`
+    const remedy = place.isStreaming
+      ? `check that this machine reaches ${place.endpoint} and the download servers that it redirects to`
+      : 'run the command again: it continues from there'
+    return isRefusal(cause) && [404, 410].includes(cause.statusCode)
+      ? new NotOnHub(
+          `${message}: it was not found at commit ${revision} (${cause.statusCode})`,
+          remedy,
+          cause,
+        )
+      : new Outage(`${message}: ${reasonOf(cause)}`, remedy, cause)
   }
   return async (start, end) => {
     checkOnline(`${name}/${path}`, place)
@@ -52,7 +65,7 @@ export function rangesOf(
         if (isFinal(error)) throw error
         if (tries < TRIES && !isRefusal(error)) await setTimeout(place.pauseMs * 2 ** (tries - 1))
         else if (isDeniedByHub(error, place)) throw gated({ type, name, revision }, place, error)
-        else throw interrupted(`${name}/${path}`, start, bytes, error)
+        else throw interrupted(start, error)
       }
   }
 }
@@ -60,12 +73,3 @@ export function rangesOf(
 /** Whether the hub itself denied access, and not a server that it redirects to. */
 const isDeniedByHub = (error: unknown, { endpoint }: HubEndpoint): error is HubApiError =>
   isRefusal(error) && [401, 403].includes(error.statusCode) && error.url.startsWith(endpoint)
-
-class ShortAnswer extends Error {}
-
-const interrupted = (name: string, at: number, bytes: number, cause: unknown): DownloadFailed =>
-  new DownloadFailed(
-    `the download of ${name} stopped after ${at} of ${bytes} bytes: ${reasonOf(cause)}`,
-    cause instanceof ShortAnswer || (isRefusal(cause) && [404, 410, 416].includes(cause.statusCode)),
-    cause,
-  )

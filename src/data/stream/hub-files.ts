@@ -1,48 +1,76 @@
 // Finds the files of a streamed dataset's list on the hub.
 
-import { setTimeout } from 'node:timers/promises'
-import type { DataFile } from '../corpus/data-file.js'
-import { hubDataset } from '../corpus/source.js'
-import { DownloadFailed, dataError } from '../data-error.js'
-import type { HubListener } from '../hub/hub.js'
-import { hubReference } from '../hub/reference.js'
+import { UserError } from '../../base/user-error.js'
+import { sourcesOf } from '../../protocol/swarmfile/mixture.js'
+import { type DataFile, indexPathOf } from '../corpus/data-file.js'
+import { hubDataset, silentListener } from '../corpus/source.js'
+import { NotOnHub, Outage } from '../data-error.js'
+import { hubReference, isCommit, withoutRevision } from '../hub/reference.js'
 import type { SplitRequest } from '../splits/choose-splits.js'
 import type { OpenFile } from './file-list.js'
 
-export interface OutageListener extends HubListener {
-  /** Told why a download is being repeated, and null once one has succeeded. */
-  readonly waiting: (cause: string | null) => void
+/**
+ * The files of a source on the hub. Reading them throws an Outage whenever the hub does not give the bytes.
+ *
+ * @param address names a commit. If that is gone, files with the same hash come from the newest commit of its branch.
+ */
+export function hubFiles(address: string, data: SplitRequest & { readonly corpus: string }): OpenFile {
+  const { dataset, revision } = hubReference(address)
+  const isOnBranch = (corpus: string) =>
+    withoutRevision(corpus) === withoutRevision(address) && !isCommit(hubReference(corpus).revision)
+  const branch = sourcesOf(data.corpus).find(({ corpus }) => isOnBranch(corpus))?.corpus
+  const filesAt = async (at: string) => {
+    const { train, heldOut } = await hubDataset(at, { ...silentListener, isStreaming: true }, data)
+    return new Map([...train, ...heldOut].map((file) => [file.name, file]))
+  }
+  const [pinned, latest] = [address, branch ?? withoutRevision(address)].map((at) =>
+    shared(() => filesAt(at)),
+  )
+  type Files = Awaited<ReturnType<typeof filesAt>>
+  let [own, newest]: (Files | undefined)[] = []
+
+  const using = async (
+    name: string,
+    digest: string | undefined,
+    read: (file: DataFile) => Promise<Uint8Array>,
+  ) => {
+    const unchanged = () => (newest?.get(name)?.digest === digest ? newest?.get(name) : undefined)
+    try {
+      if (unchanged() === undefined) own ??= await pinned()
+      const file = unchanged() ?? own?.get(name)
+      if (file === undefined) throw new Outage(`${address} has no file ${name}`, 'check HF_ENDPOINT')
+      return await read(file)
+    } catch (error) {
+      if (!(error instanceof NotOnHub)) throw error
+      newest = await latest()
+      const file = unchanged()
+      if (file !== undefined) return read(file)
+      throw new Outage(
+        `the hub no longer has ${name} at commit ${revision}, and its newest commit has changed or removed that file`,
+        'ask its owner to restore the file, or have the founder go on with --new-data and --corpus in skein up --resume',
+      )
+    }
+  }
+  return async ({ path, bytes, digest, indexBytes }) => {
+    const name = `${dataset}/${path}`
+    const opened = (own: string, size: number, chosen: (file: DataFile) => DataFile): DataFile => ({
+      name: own,
+      bytes: size,
+      read: (start, end) => using(name, digest, (file) => chosen(file).fetch!(start, end)).catch(asOutage),
+    })
+    const index =
+      indexBytes === undefined ? undefined : opened(indexPathOf(name)!, indexBytes, (file) => file.index!)
+    return { ...opened(name, bytes, (file) => file), index }
+  }
 }
 
-/** The pauses between attempts, in ms. Each attempt makes several requests. */
-const pauseMs = { first: 1_000, longest: 15_000 }
+/** Calls that overlap share one result. */
+function shared<Result>(call: () => Promise<Result>): () => Promise<Result> {
+  let running: Promise<Result> | undefined
+  return () => (running ??= call().finally(() => (running = undefined)))
+}
 
-/** The files of a source on the hub. Reading them waits for as long as the hub is down. */
-export function hubFiles(address: string, splits: SplitRequest, listener: OutageListener): OpenFile {
-  const patiently = async <Result>(attempt: () => Promise<Result>): Promise<Result> => {
-    for (let ms = pauseMs.first; ; ms = Math.min(2 * ms, pauseMs.longest))
-      try {
-        const result = await attempt()
-        listener.waiting(null)
-        return result
-      } catch (error) {
-        if (error instanceof DownloadFailed && error.isDamaged)
-          throw dataError(error.message, 'ask its owner to upload it again')
-        listener.waiting((error as Error).message)
-        await setTimeout(ms)
-      }
-  }
-  let listed: Promise<ReadonlyMap<string, DataFile>> | undefined
-  return async ({ path }) => {
-    listed ??= patiently(() => hubDataset(address, listener, splits)).then(
-      ({ train }) => new Map(train.map((file) => [file.name, file])),
-    )
-    const file = (await listed).get(`${hubReference(address).dataset}/${path}`)
-    if (file === undefined) throw dataError(`${address} has no file ${path}`, 'check HF_ENDPOINT')
-    const patient = (one: DataFile): DataFile => ({
-      ...one,
-      read: (start, end) => patiently(() => one.fetch!(start, end)),
-    })
-    return { ...patient(file), index: file.index && patient(file.index) }
-  }
+/** Only bytes that have arrived can be damaged. */
+function asOutage(error: unknown): never {
+  throw error instanceof UserError ? new Outage(error.message, error.remedy, error) : error
 }

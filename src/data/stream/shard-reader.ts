@@ -8,7 +8,7 @@ import { UserError } from '../../base/user-error.js'
 import { RowFilling } from '../../protocol/inner/streamed-rows.js'
 import type { Block, Cursor, Filling } from '../../protocol/inner/token-stream.js'
 import type { BlockFormat } from '../../protocol/wire/block.js'
-import { dataError } from '../data-error.js'
+import { dataError, Outage } from '../data-error.js'
 import type { Passage, Passages } from './passages.js'
 import type { Section } from './sections.js'
 
@@ -65,7 +65,7 @@ class OpenSection {
         for (let i = 0; i < skipped && !next.done; i++) next = await this.#passages.next()
         return next.value ?? null
       } catch (error) {
-        if (!(error instanceof UserError)) throw error
+        if (!(error instanceof UserError) || error instanceof Outage) throw error
         this.source.onDamage(this.section, error)
         return null
       }
@@ -197,14 +197,17 @@ export class ShardReader {
     private readonly onTooLong: (tokens: number) => void,
   ) {}
 
-  /** @throws UserError if nothing can be read */
+  /** @throws Outage if a file is needed that cannot be had at the moment, and UserError if all are damaged */
   async read(shard: number, cursor: Cursor): Promise<Block> {
     const keyOf = ({ places }: Cursor) => `${shard} ${places}`
     const readers =
       this.#standing.get(keyOf(cursor)) ??
       positionsIn(cursor, this.sources.length).map((at, i) => new SourceReader(this.sources[i], shard, at))
     this.#standing.delete(keyOf(cursor))
-    const tokens = await this.#filled(readers)
+    const tokens = await this.#filled(readers).catch((error) => {
+      for (const reader of readers) reader.close()
+      throw error
+    })
     const next = { block: cursor.block + 1, places: readers.flatMap((reader) => reader.places) }
     this.#standing.set(keyOf(next), readers)
     for (const [key, old] of [...this.#standing].slice(0, -maxStanding)) {

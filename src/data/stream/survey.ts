@@ -12,7 +12,7 @@ import type { DataFile } from '../corpus/data-file.js'
 import { rootOf } from '../corpus/files.js'
 import type { CorpusSource } from '../corpus/source.js'
 import { CorpusStats } from '../corpus/stats.js'
-import { DownloadFailed, MissingColumn, skippedFor } from '../data-error.js'
+import { MissingColumn, Outage, skippedFor } from '../data-error.js'
 import { isDocument } from '../documents/read.js'
 import { decompressed, isCompressed, streamOf } from '../formats/bytes.js'
 import { usualColumn } from '../formats/columns.js'
@@ -93,6 +93,7 @@ async function surveySource(
       ...(file.member !== undefined && { member: file.member }),
       ...(file.sheet !== undefined && { sheet: file.sheet }),
       ...(file.index !== undefined && { indexBytes: file.index.bytes }),
+      ...(file.digest !== undefined && { digest: file.digest }),
     }
     opened.set(one, { ...file, read: file.fetch ?? file.read })
     return one
@@ -184,9 +185,7 @@ async function surveySource(
 
 /** Whether an error is the fault of one file, and not of the dataset or the hub. */
 const isDamage = (error: unknown): error is UserError =>
-  error instanceof DownloadFailed
-    ? error.isDamaged
-    : error instanceof UserError && !(error instanceof UnfitDataset)
+  error instanceof UserError && !(error instanceof Outage || error instanceof UnfitDataset)
 
 const spread = <Item>(items: readonly Item[], most: number): Item[] =>
   items.filter((_, i) => i % Math.ceil(items.length / most) === 0)

@@ -69,7 +69,8 @@ export function assembleCore(
 
   function takeRounds(dispatch: Dispatch) {
     const { stream } = entered.dataset
-    stream?.useReplicas(() => replicasKnownTo(core.driver.state))
+    // Each site of a federated run has a dataset of its own.
+    if (!isPrivate(entered.genesis.run)) stream?.useMembers(mesh, () => replicasKnownTo(core.driver.state))
     const encode = (uncoded: EncodeRequest) => encodeGradient(uncoded, realWorld)
     const shared = {
       trainer,

@@ -1,12 +1,13 @@
 // Keeps the latest blocks of a streamed dataset on disk: those that were read ahead, and those that a round may need again.
 
 import { mkdir, readdir, readFile, rm, stat, utimes } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { contentName } from '../../../base/node/content-name.js'
 import type { ReadBlock } from '../../../protocol/inner/token-feed.js'
 import type { Block, Cursor } from '../../../protocol/inner/token-stream.js'
 import { type BlockFormat, decodeBlock, encodeBlock } from '../../../protocol/wire/block.js'
 import { writeFileAtomically } from '../../store/atomic.js'
+import { errorCode } from '../../store/store-error.js'
 
 /** The most that a peer's cache holds. */
 export const blockCacheBytes = 2 ** 30
@@ -17,16 +18,19 @@ export interface CacheOptions extends BlockFormat {
   readonly maxBytes?: number
 }
 
+/** @param given is stored in place of reading the block */
+export type CachedBlocks = (shard: number, cursor: Cursor, given?: Block) => Promise<Block>
+
 /** Removes the blocks that were not used for longest. Two requests for the same block share one reading. */
 export function cachedBlocks(
   folder: string,
   read: ReadBlock,
   { dataset, maxBytes = blockCacheBytes, ...format }: CacheOptions,
-): ReadBlock {
+): CachedBlocks {
   const reading = new Map<string, Promise<Block>>()
   let listing: ReturnType<typeof filesIn> | undefined
   let total = 0
-  const readOnce = async (name: string, shard: number, cursor: Cursor): Promise<Block> => {
+  const readOnce = async (name: string, get: () => Block | Promise<Block>): Promise<Block> => {
     listing ??= filesIn(folder).then((files) => {
       for (const size of files.values()) total += size
       return files
@@ -39,10 +43,10 @@ export function cachedBlocks(
           .then((bytes) => decodeBlock(bytes, format))
           .catch(() => null)
       : null
-    const block = kept ?? (await read(shard, cursor))
+    const block = kept ?? (await get())
     const bytes = kept === null ? encodeBlock(block) : null
     if (bytes === null) await utimes(path, new Date(), new Date()).catch(() => {})
-    else await writeFileAtomically(path, [bytes])
+    else await store(path, bytes)
     const size = bytes?.length ?? files.get(name) ?? 0
     total += size - (files.get(name) ?? 0)
     files.delete(name)
@@ -55,20 +59,30 @@ export function cachedBlocks(
     }
     return block
   }
-  return (shard, cursor) => {
+  return (shard, cursor, given) => {
     const key = `${dataset} ${shard} ${cursor.block} ${cursor.places}`
     const name = `${shard}-${cursor.block}-${contentName(new TextEncoder().encode(key)).slice(0, 16)}`
-    const block = reading.get(name) ?? readOnce(name, shard, cursor).finally(() => reading.delete(name))
+    const get = () => given ?? read(shard, cursor)
+    const block = reading.get(name) ?? readOnce(name, get).finally(() => reading.delete(name))
     reading.set(name, block)
     return block
   }
 }
 
+/** The folder may be deleted at any time, even while a block is being written, which is then not kept. */
+async function store(path: string, bytes: Uint8Array): Promise<void> {
+  try {
+    await mkdir(dirname(path), { recursive: true })
+    await writeFileAtomically(path, [bytes])
+  } catch (error) {
+    if (errorCode((error as Error).cause ?? error) !== 'ENOENT') throw error
+  }
+}
+
 /** The sizes of a folder's files by their names, the oldest first. */
 async function filesIn(folder: string): Promise<Map<string, number>> {
-  await mkdir(folder, { recursive: true })
-  const files = await Promise.all(
-    (await readdir(folder)).map(async (name) => ({ name, ...(await stat(join(folder, name))) })),
-  )
+  const described = async (name: string) => ({ name, ...(await stat(join(folder, name))) })
+  const found = await Promise.allSettled((await readdir(folder).catch(() => [])).map(described))
+  const files = found.flatMap((one) => (one.status === 'fulfilled' ? one.value : []))
   return new Map(files.sort((a, b) => a.mtimeMs - b.mtimeMs).map(({ name, size }) => [name, size]))
 }

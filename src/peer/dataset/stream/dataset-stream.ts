@@ -1,13 +1,16 @@
 // A peer's access to a streamed dataset: the feed for its rounds, what it serves to members, and what it tells its user.
 
+import { setTimeout } from 'node:timers/promises'
 import type { PeerId } from '../../../base/ids.js'
 import { contentName } from '../../../base/node/content-name.js'
 import { bytesOfToken, type TokenArray } from '../../../base/tokens.js'
+import { Outage } from '../../../data/data-error.js'
 import { readerStamp } from '../../../data/manifest.js'
 import type { Tokenizer } from '../../../data/tokenizers/tokenizer.js'
 import { MemberBlocks } from '../../../protocol/inner/member-blocks.js'
 import { keptInMemory, type ReadBlock, TokenFeed } from '../../../protocol/inner/token-feed.js'
-import type { Cursor } from '../../../protocol/inner/token-stream.js'
+import type { Block, Cursor } from '../../../protocol/inner/token-stream.js'
+import type { Mesh } from '../../../protocol/ports/mesh.js'
 import { canonicalJson } from '../../../protocol/swarmfile/canonical-json.js'
 import { type DataManifest, type Genesis, originsOf } from '../../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../../protocol/swarmfile/private.js'
@@ -15,7 +18,8 @@ import { encodeBlock } from '../../../protocol/wire/block.js'
 import { predictionsOf } from '../../../training/model/config.js'
 import type { Reporter } from '../../reporter.js'
 import type { PeerPaths } from '../../store/run-paths.js'
-import { blockCacheBytes, cachedBlocks } from './block-cache.js'
+import { blockCacheBytes, type CachedBlocks, cachedBlocks } from './block-cache.js'
+import { OwnBlocks } from './own-blocks.js'
 import { ownCursors } from './own-cursors.js'
 import type { ReaderThreads } from './reader-threads.js'
 
@@ -36,18 +40,40 @@ const blocksInMemory = 64
 /** A wait is reported after this long, and then at these intervals. */
 const reportMs = { first: 5_000, again: 60_000 }
 
+const noFiles = new Outage(
+  'no member that has its files answers',
+  'start such a peer, or give this one a copy with --corpus',
+)
+
+function unlessOutage(error: unknown): null {
+  if (error instanceof Outage) return null
+  throw error
+}
+
 export class DatasetStream {
   readonly feed: TokenFeed
+  readonly #own: OwnBlocks
+  readonly #members: MemberBlocks
+  #mesh: Pick<Mesh, 'fetch'> | undefined
+  /** Gives what this peer has cached or can read, and never waits for another. */
+  #local: CachedBlocks
   #read: ReadBlock
+  /** The shard that this peer last wanted for itself. */
+  #shard = 0
   #reported = { at: Number.NEGATIVE_INFINITY, isOutage: false }
 
+  /** @param files null if this peer has none */
   constructor(
-    private readonly source: ReaderThreads | MemberBlocks,
+    private readonly files: (Pick<ReaderThreads, 'read' | 'close'> & { start(): unknown }) | null,
     private readonly manifest: StreamManifest,
     readonly fileList: Uint8Array,
   ) {
-    const { blockTokens, isWide } = formatOf(manifest)
-    this.#read = keptInMemory(source.read, blocksInMemory)
+    const format = formatOf(manifest)
+    const { blockTokens, isWide } = format
+    this.#own = new OwnBlocks(files?.read ?? (() => Promise.reject(noFiles)))
+    this.#members = new MemberBlocks({ fetch: (...asked) => this.#mesh!.fetch(...asked) }, format, setTimeout)
+    this.#local = this.#own.read
+    this.#read = keptInMemory(this.#supply, blocksInMemory)
     this.feed = new TokenFeed({
       read: (shard, cursor) => this.#read(shard, cursor),
       blockTokens,
@@ -65,45 +91,67 @@ export class DatasetStream {
     const dataset = contentName(
       new TextEncoder().encode(canonicalJson({ content, stream, packing, readerStamp })),
     ).slice(0, 16)
-    const cached = cachedBlocks(paths.blocks, this.source.read, { ...formatOf(this.manifest), dataset })
+    this.#local = cachedBlocks(paths.blocks, this.#own.read, { ...formatOf(this.manifest), dataset })
     const own = isPrivate(run) ? await ownCursors(paths.cursors, dataset) : null
     if (own !== null) this.feed.restore(own.known)
+    // A round and the reading ahead often wait for the same block.
+    const shared = keptInMemory(this.#supply, 2)
     this.#read = async (shard, cursor) => {
-      const block = await cached(shard, cursor)
+      const block = await shared(shard, cursor)
       await own?.add(block.next)
       return block
     }
-    if (!(this.source instanceof MemberBlocks)) this.source.start()
+    this.files?.start()
   }
 
-  useReplicas(replicas: () => readonly PeerId[]): void {
-    if (this.source instanceof MemberBlocks) this.source.replicas = replicas
+  /** Lets replicas supply the blocks that this peer cannot read. */
+  useMembers(mesh: Pick<Mesh, 'fetch'>, replicas: () => readonly PeerId[]): void {
+    ;[this.#mesh, this.#members.replicas] = [mesh, replicas]
   }
 
-  /** A block for another member; null if this peer does not have the files. */
+  /** A block for another member; null if this peer has not cached it and cannot read it. */
   async serve(shard: number, cursor: Cursor): Promise<Uint8Array | null> {
-    return this.source instanceof MemberBlocks ? null : encodeBlock(await this.#read(shard, cursor))
+    return this.#local(shard, cursor).then(encodeBlock, unlessOutage)
+  }
+
+  /** Waits until this peer's files or a member give the block. */
+  readonly #supply: ReadBlock = async (shard, cursor) => {
+    this.#shard = shard
+    let own = null as Block | null
+    const block = await this.#members.read(shard, cursor, async () => {
+      own = await this.#local(shard, cursor).catch(unlessOutage)
+      return own
+    })
+    if (own === null) await this.#local(shard, cursor, block).catch(unlessOutage)
+    return block
   }
 
   /** Tells the user if the dataset cannot be read, or if training waits for it. Call this about once a second. */
   reportWaits(reporter: Pick<Reporter, 'warn' | 'note'>, now = performance.now()): void {
-    const { outage } = this.source
+    const outage = this.#own.outageOf(this.#shard)
+    const isOutage = outage !== undefined && outage !== noFiles
     const { wait } = this.feed
     const isWaiting = wait !== undefined && now - wait.since > reportMs.first
-    if (outage === null && this.#reported.isOutage) reporter.note('The dataset can be read again.')
-    this.#reported.isOutage &&= outage !== null
-    if ((outage === null && !isWaiting) || now - this.#reported.at < reportMs.again) return
-    this.#reported = { at: now, isOutage: outage !== null }
-    const cause = outage ?? 'reading and tokenizing it takes time'
-    reporter.warn(
-      isWaiting
-        ? `Training has waited ${Math.round((now - wait.since) / 1000)} s for the dataset, with ${wait.done} of ${wait.blocks} blocks read: ${cause}. It goes on by itself.`
-        : `The dataset cannot be read at the moment: ${cause}. This peer trains on what it has read ahead, and keeps trying.`,
-    )
+    const isNew = isOutage !== this.#reported.isOutage
+    this.#reported.isOutage = isOutage
+    if (isNew && !isOutage) reporter.note('The dataset can be read again.')
+    const cause = outage?.message ?? 'reading and tokenizing it takes time'
+    const remedy = outage === undefined ? '' : ` To end the outage, ${outage.remedy}.`
+    if (isNew && isOutage) {
+      const spare = `what it has read ahead${this.#mesh === undefined ? '' : ' or gets from members'}`
+      reporter.warn(
+        `The dataset cannot be read at the moment: ${cause}. This peer trains on ${spare}, and keeps trying.${remedy}`,
+      )
+    } else if (isWaiting && now - this.#reported.at >= reportMs.again) {
+      this.#reported.at = now
+      reporter.warn(
+        `Training has waited ${Math.round((now - wait.since) / 1000)} s for the dataset, with ${wait.done} of ${wait.blocks} blocks read: ${cause}. It goes on by itself.${remedy}`,
+      )
+    }
   }
 
-  close(): Promise<void> {
-    return this.source.close()
+  async close(): Promise<void> {
+    await Promise.all([this.#members.close(), this.files?.close()])
   }
 }
 

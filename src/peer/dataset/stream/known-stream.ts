@@ -3,18 +3,15 @@
 
 import { mkdir, readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { setTimeout } from 'node:timers/promises'
 import { hash } from '../../../base/ids.js'
 import { quoted } from '../../../base/node/shell.js'
 import { sum } from '../../../base/statistics.js'
 import { bytesOfToken, type TokenArray } from '../../../base/tokens.js'
 import { UserError } from '../../../base/user-error.js'
-import { hubDataset, silentListener } from '../../../data/corpus/source.js'
 import { isHubReference, withoutRevision } from '../../../data/hub/reference.js'
 import { type FileList, maxFileListBytes, parseFileList } from '../../../data/stream/file-list.js'
 import { compareCopy, type FileTimes, type LocalCopy } from '../../../data/stream/local-files.js'
 import { openRunTokenizer } from '../../../data/tokenizers/open-tokenizer.js'
-import { MemberBlocks } from '../../../protocol/inner/member-blocks.js'
 import type { BulkName } from '../../../protocol/ports/mesh.js'
 import type { DataConfig } from '../../../protocol/swarmfile/data-schema.js'
 import { corpusOf, sourcesOf } from '../../../protocol/swarmfile/mixture.js'
@@ -132,7 +129,7 @@ function checkShares({ sources }: FileList, corpus: string): void {
   )
 }
 
-/** Where a peer gets a streamed dataset from: a corpus that is on this machine, the hub if it can, or members. */
+/** Where a peer gets a streamed dataset from: a corpus that is on this machine, the hub, or only members. */
 export type StreamAccess = OwnCopy | 'hub' | 'members'
 
 /** @throws UserError if the corpus is another dataset, or has changed */
@@ -142,13 +139,12 @@ export async function knownStream(
   wanted: CorpusFetch & { manifest: StreamManifest },
   { fileList, heldOut }: StreamFiles,
 ) {
-  const { manifest, mesh, reporter } = wanted
+  const { manifest, reporter } = wanted
   const list = parseFileList(fileList)
   const corpus = typeof access === 'object' ? access.corpus : null
   const times = typeof access === 'object' ? await checkedTimes(list, access) : {}
   const isOnHub = list.sources.every(({ address }) => address !== undefined)
-  const isReadable =
-    access !== 'members' && (corpus !== null || isOnHub) && (await reachesHub(list, data, wanted))
+  const isReadable = access !== 'members' && (corpus !== null || isOnHub)
   if (!isReadable && access !== 'members')
     reporter.note(
       "This machine cannot read the run's dataset: fetching the tokens it needs from members. To use a local copy instead, pass its path with --corpus.",
@@ -157,7 +153,7 @@ export async function knownStream(
   const places = sourcesOf(corpus ?? '').map((source) => source.corpus)
   const source = isReadable
     ? new ReaderThreads({ data, fileList, places, times, format }, (message) => reporter.warn(message))
-    : new MemberBlocks(mesh, format, setTimeout)
+    : null
   const stream = new DatasetStream(source, manifest, fileList)
   return streamedDataset(
     stream,
@@ -175,21 +171,4 @@ function otherDataset(corpus: string, { sources }: FileList): UserError {
     `this peer's corpus is ${corpus}, but the run trains on other files, such as ${examples.join(' and ')}`,
     "give --corpus a copy of the founder's dataset with the same names, or leave it out to get the tokens from members",
   )
-}
-
-/** A machine that has listed a source's files before does not ask the hub again, so it can resume during an outage. */
-async function reachesHub(
-  { sources }: FileList,
-  data: DataConfig,
-  { reporter }: CorpusFetch,
-): Promise<boolean> {
-  try {
-    for (const { address } of sources)
-      if (address !== undefined) await hubDataset(address, { ...silentListener, hasOtherSource: true }, data)
-    return true
-  } catch (error) {
-    if (!(error instanceof UserError)) throw error
-    reporter.warn(error.message)
-    return false
-  }
 }

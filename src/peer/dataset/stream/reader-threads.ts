@@ -2,6 +2,8 @@
 
 import { availableParallelism } from 'node:os'
 import { ServiceThread } from '../../../base/node/thread-calls.js'
+import { deserializeError, type SerializedError } from '../../../base/serialized-error.js'
+import { Outage } from '../../../data/data-error.js'
 import type { ShardReader } from '../../../data/stream/shard-reader.js'
 import type { ReadBlock } from '../../../protocol/inner/token-feed.js'
 import type { ReaderNotice, ReaderSetup } from './reader-worker.js'
@@ -9,9 +11,12 @@ import type { ReaderNotice, ReaderSetup } from './reader-worker.js'
 /** A worker reads one shard, and so needs one thread. A peer that also reads for others gets up to this many. */
 const maxThreads = Math.min(8, Math.ceil(availableParallelism() / 2))
 
+const deserialize = (error: SerializedError): Error =>
+  error.fields.code === 'outage'
+    ? new Outage(error.message, String(error.fields.remedy))
+    : deserializeError(error)
+
 export class ReaderThreads {
-  /** Why the hub cannot be read; null while it can. */
-  outage: string | null = null
   readonly #threads: ServiceThread<ShardReader>[] = []
   /** Each shard keeps its thread, which has its files open. */
   readonly #threadOfShard = new Map<number, number>()
@@ -38,6 +43,7 @@ export class ReaderThreads {
     if (this.#threads[index]?.hasEnded !== false)
       this.#threads[index] = new ServiceThread(new URL('./reader-worker.js', import.meta.url), {
         workerData: this.setup,
+        deserialize,
         onNotice: (notice) => this.#hear(notice as ReaderNotice),
       })
     return this.#threads[index]
@@ -49,8 +55,7 @@ export class ReaderThreads {
   }
 
   #hear(notice: ReaderNotice): void {
-    if ('waiting' in notice) this.outage = notice.waiting
-    else if (!this.#topics.has(notice.topic)) this.warn(notice.warning)
-    if ('topic' in notice) this.#topics.add(notice.topic)
+    if (!this.#topics.has(notice.topic)) this.warn(notice.warning)
+    this.#topics.add(notice.topic)
   }
 }

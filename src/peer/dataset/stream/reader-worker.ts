@@ -24,10 +24,8 @@ export interface ReaderSetup {
   readonly format: BlockFormat
 }
 
-/** `waiting` says why the hub cannot be read, and is null once it can. A warning is given once for each topic. */
-export type ReaderNotice =
-  | { readonly waiting: string | null }
-  | { readonly warning: string; readonly topic: string }
+/** A warning is given once for each topic. */
+export type ReaderNotice = { readonly warning: string; readonly topic: string }
 
 const tell = (notice: ReaderNotice): void => parentPort?.postMessage({ notice } satisfies Report)
 
@@ -36,8 +34,6 @@ async function openReader({ data, fileList, places, times, format }: ReaderSetup
   const tokenizer = await openRunTokenizer(data)
   const reading = { column: data.column ?? usualColumn, template: data.template }
   const documents = documentReader(data, tokenizer)
-  const waiting = (cause: string | null) => tell({ waiting: cause })
-  const listener = { waiting, warn: waiting, fetching: () => {} }
   const newData = isPrivate({ data })
     ? 'stop this peer and resume it, to go on with the files as they are then'
     : 'let the founder stop the run and go on with the new data: skein up --resume --out RUN-FOLDER --new-data'
@@ -45,7 +41,7 @@ async function openReader({ data, fileList, places, times, format }: ReaderSetup
     const open =
       source.address === undefined
         ? localFiles(places[i], { times, newData })
-        : hubFiles(source.address, data, listener)
+        : hubFiles(source.address, data)
     return {
       share: source.share,
       sections: sectionsByShard(source, list),
