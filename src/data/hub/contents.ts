@@ -2,8 +2,10 @@
 
 import { createHash } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
+import { posix } from 'node:path'
 import { datasetInfo, HubApiError, listFiles, modelInfo } from '@huggingface/hub'
 import * as z from 'zod'
+import { contentName } from '../../base/node/content-name.js'
 import type { UserError } from '../../base/user-error.js'
 import { dataError, NotOnHub } from '../data-error.js'
 import { writeToCache } from './cache.js'
@@ -37,6 +39,17 @@ export interface Commit {
 /** Selects the files to read by their paths. */
 export type Needed = <File extends { readonly path: string }>(files: readonly File[]) => readonly File[]
 
+/** The part of a dataset that is to be listed. */
+export interface Scope {
+  /** Null for the default. */
+  readonly part: string | null
+  /** The folders that have its files, by the dataset's card. */
+  readonly folders: (card: unknown) => readonly string[]
+}
+
+const suffixOf = (scope?: Scope): string =>
+  scope === undefined ? '' : `-${contentName(new TextEncoder().encode(scope.part ?? '')).slice(0, 16)}`
+
 /**
  * A commit never changes, so that no connection is needed for one whose contents are cached.
  *
@@ -48,14 +61,18 @@ export async function contentsOf(
   repository: Repository,
   place: HubEndpoint,
   needed: Needed | null = null,
+  scope?: Scope,
 ): Promise<Commit> {
   const kept = isCommit(repository.revision)
-    ? await cachedContents(repository, repository.revision, place)
+    ? await cachedContents(repository, repository.revision, place, scope)
     : null
   if (kept !== null) return kept
   checkOnline(`the ${repository.type} ${repository.name}`, place)
-  const commit = await requestCommit(repository, place, needed)
-  await writeToCache(listingOf(repository, commit.revision, place), JSON.stringify(commit.contents))
+  const commit = await requestCommit(repository, place, needed, scope)
+  await writeToCache(
+    listingOf(repository, commit.revision, place, suffixOf(scope)),
+    JSON.stringify(commit.contents),
+  )
   return commit
 }
 
@@ -64,16 +81,23 @@ export async function cachedContents(
   repository: Repository,
   revision: string,
   place: HubEndpoint,
+  scope?: Scope,
 ): Promise<Commit | null> {
   try {
-    const text = await readFile(listingOf(repository, revision, place), 'utf8')
+    const text = await readFile(listingOf(repository, revision, place, suffixOf(scope)), 'utf8')
     return { revision, contents: contentsSchema.parse(JSON.parse(text)) }
   } catch {
-    return null
+    // A list of all files will do, too.
+    return scope === undefined ? null : cachedContents(repository, revision, place)
   }
 }
 
-async function requestCommit(repository: Repository, place: HubEndpoint, needed: Needed | null) {
+async function requestCommit(
+  repository: Repository,
+  place: HubEndpoint,
+  needed: Needed | null,
+  scope?: Scope,
+) {
   const { type, name, revision } = repository
   const access = accessTo(place)
   const infoAt = async (wanted: string | null) => {
@@ -88,7 +112,8 @@ async function requestCommit(repository: Repository, place: HubEndpoint, needed:
   }
   try {
     const { sha, cardData, filePaths } = await infoAt(revision)
-    const files = await filesOf({ type, name, revision: sha }, place).catch((error) => {
+    const folders = scope?.folders(cardData) ?? ['.']
+    const files = await filesOf({ type, name, revision: sha }, folders, place).catch((error) => {
       // A server that knows the commit but not its files is a mirror with just enough features for the Python
       // library.
       if (!isRefusal(error)) throw error
@@ -109,14 +134,37 @@ async function requestCommit(repository: Repository, place: HubEndpoint, needed:
   }
 }
 
-async function filesOf({ type, name, revision }: Repository, place: HubEndpoint): Promise<ListedFile[]> {
-  const files: ListedFile[] = []
-  const question = { repo: { type, name }, revision: revision ?? undefined, recursive: true }
-  for await (const entry of listFiles({ ...question, ...accessTo(place) })) {
-    const { path, size, oid, lfs } = entry
-    if (entry.type === 'file') files.push({ path, bytes: lfs?.size ?? size, id: lfs?.oid ?? oid ?? '' })
+/** Lists the folders with all that is below them. In place of a file or a missing folder, it lists the folder above. */
+async function filesOf(
+  { type, name, revision }: Repository,
+  folders: readonly string[],
+  place: HubEndpoint,
+): Promise<ListedFile[]> {
+  const files = new Map<string, ListedFile>()
+  const question = {
+    repo: { type, name },
+    revision: revision ?? undefined,
+    recursive: true,
+    ...accessTo(place),
   }
-  return files
+  const listed: string[] = []
+  const list = async (folder: string): Promise<void> => {
+    if (listed.some((one) => one === '.' || `${folder}/`.startsWith(`${one}/`))) return
+    const above = posix.dirname(folder)
+    try {
+      for await (const entry of listFiles({ ...question, path: above === folder ? undefined : folder })) {
+        const { path, size, oid, lfs } = entry
+        if (entry.type === 'file')
+          files.set(path, { path, bytes: lfs?.size ?? size, id: lfs?.oid ?? oid ?? '' })
+      }
+      listed.push(folder)
+    } catch (error) {
+      if (above === folder || !isRefusal(error)) throw error
+      await list(above)
+    }
+  }
+  for (const folder of folders) await list(folder)
+  return [...files.values()]
 }
 
 /** The pages for browsing them. */

@@ -27,18 +27,24 @@ export interface HubEndpoint extends Pick<Waiting, 'isStreaming'> {
 const pauseMs = 250
 /** Enough to connect to another continent and lose a packet on the way. Node would wait for 10 s. */
 const briefConnectMs = 3_000
+/** A connection is given up after this long without data. Node would wait for five minutes. */
+const usualSilenceMs = 30_000
 
 /**
  * Reads the environment variables that Hugging Face's own libraries use.
  *
  * @throws UserError for an invalid proxy
  */
-export async function hubEndpoint(env: NodeJS.ProcessEnv, waiting: Waiting): Promise<HubEndpoint> {
+export async function hubEndpoint(
+  env: NodeJS.ProcessEnv,
+  waiting: Waiting,
+  silenceMs?: number,
+): Promise<HubEndpoint> {
   const warn = (message: string) => waiting.warn(message)
   const given = (env.HF_TOKEN || env.HUGGING_FACE_HUB_TOKEN)?.trim() || undefined
   const login = given === undefined ? await loginToken(env, warn) : undefined
   const ask = withRetries(
-    await fetchOf(env, waiting.hasOtherSource ? briefConnectMs : undefined),
+    await fetchOf(env, waiting.hasOtherSource ? briefConnectMs : undefined, silenceMs),
     waiting,
     pauseMs,
   )
@@ -133,6 +139,10 @@ export const isRefusal = (error: unknown): error is HubApiError =>
 export const isFinal = (error: unknown): boolean =>
   error instanceof UserError || (error as Error).name === 'AbortError'
 
+export const isTimeout = (error: unknown): boolean =>
+  error instanceof Error &&
+  (/^UND_ERR_\w+_TIMEOUT$/.test((error as NodeJS.ErrnoException).code ?? '') || isTimeout(error.cause))
+
 /** The reason for a failed fetch is in its cause; if a proxy refused, in the cause of that. */
 export function reasonOf(error: unknown): string {
   let cause = error as Error
@@ -142,18 +152,26 @@ export function reasonOf(error: unknown): string {
 }
 
 /**
- * A fetch that uses the proxy in the environment, which Node's own ignores.
+ * A fetch that uses the proxy in the environment, which Node's own ignores, and that gives up on silent connections.
  *
  * @param connectTimeout in ms, including the name lookup and the TLS handshake
  * @throws UserError for an invalid proxy
  */
-export async function fetchOf(env: NodeJS.ProcessEnv, connectTimeout?: number): Promise<typeof fetch> {
-  const settings = proxySettings(env)
-  if (settings.httpsProxy === '' && settings.httpProxy === '' && connectTimeout === undefined) return fetch
+export async function fetchOf(
+  env: NodeJS.ProcessEnv,
+  connectTimeout?: number,
+  silenceMs = usualSilenceMs,
+): Promise<typeof fetch> {
   // Loaded only when needed. Once bundled, the package has only a default export.
   const { default: undici } = await import('undici')
   // Few proxies allow tunnels to unencrypted addresses.
-  const options = { ...settings, proxyTunnel: false, connectTimeout }
+  const options = {
+    ...proxySettings(env),
+    proxyTunnel: false,
+    connectTimeout,
+    headersTimeout: silenceMs,
+    bodyTimeout: silenceMs,
+  }
   const dispatcher = checked(() => new undici.EnvHttpProxyAgent(options))
   const ask = (input: string, init?: object) => undici.fetch(input, { ...init, dispatcher })
   // undici's fetch is Node's, except that its types belong to another version.

@@ -4,14 +4,14 @@ import type { LeftOut } from '../../protocol/ports/corpus-summary.js'
 import { type DataFile, indexPathOf } from '../corpus/data-file.js'
 import type { SplitRequest, Splits } from '../splits/choose-splits.js'
 import { cachedFile } from './cached-file.js'
-import { cachedContents, contentsOf } from './contents.js'
+import { cachedContents, contentsOf, type Scope } from './contents.js'
 import type { HubEndpoint } from './endpoint.js'
 import { orLastKnown } from './last-known.js'
 import type { ListedFile } from './listed-file.js'
 import { rangesOf } from './ranges.js'
 import type { Waiting } from './rate-limit.js'
 import { formatReference, type HubReference, type Repository } from './reference.js'
-import { splitsOf } from './splits.js'
+import { foldersOf, NoText, splitsOf } from './splits.js'
 
 type HubFile = DataFile & Required<Pick<DataFile, 'fetch'>>
 
@@ -41,13 +41,20 @@ export async function openHubDataset(
 ): Promise<HubDataset> {
   const { dataset, part } = reference
   const repository: Repository = { type: 'dataset', name: dataset, revision: reference.revision }
-  const { revision, contents } = await orLastKnown(
-    repository,
-    place,
-    () => contentsOf(repository, place),
-    (commit) => cachedContents(repository, commit, place),
+  const find = async (scope?: Scope) => {
+    const { revision, contents } = await orLastKnown(
+      repository,
+      place,
+      () => contentsOf(repository, place, null, scope),
+      (commit) => cachedContents(repository, commit, place, scope),
+    )
+    return { revision, contents, ...splitsOf(dataset, contents.files, contents.card, part, request) }
+  }
+  const wanted = request.subset ?? part
+  const scope = { part: wanted, folders: (card: unknown) => foldersOf(dataset, card, wanted) }
+  const { revision, contents, train, heldOut, unused } = await find(scope).catch((error) =>
+    error instanceof NoText ? find() : Promise.reject(error),
   )
-  const { train, heldOut, unused } = splitsOf(dataset, contents.files, contents.card, part, request)
   const total = [...train, ...heldOut].reduce((sum, { bytes }) => sum + bytes, 0)
   let fetched = 0
   const had = (bytes: number) => {

@@ -11,6 +11,7 @@ import {
   type HubEndpoint,
   isFinal,
   isRefusal,
+  isTimeout,
   reasonOf,
 } from './endpoint.js'
 import type { ListedFile } from './listed-file.js'
@@ -63,7 +64,8 @@ export function rangesOf(
       } catch (error) {
         file = null
         if (isFinal(error)) throw error
-        if (tries < TRIES && !isRefusal(error)) await setTimeout(place.pauseMs * 2 ** (tries - 1))
+        const isLast = tries === TRIES || isRefusal(error) || (place.isStreaming && isTimeout(error))
+        if (!isLast) await setTimeout(place.pauseMs * 2 ** (tries - 1))
         else if (isDeniedByHub(error, place)) throw gated({ type, name, revision }, place, error)
         else throw interrupted(start, error)
       }

@@ -2,6 +2,7 @@
 import { posix } from 'node:path'
 import picomatch from 'picomatch'
 import * as z from 'zod'
+import { UserError } from '../../base/user-error.js'
 import { dataError } from '../data-error.js'
 import { decompressedName } from '../formats/bytes.js'
 import { asOptions } from '../formats/pairs.js'
@@ -76,6 +77,21 @@ export function splitsOf<File extends Listed>(
     request,
     part ?? '',
   )
+}
+
+/** With more folders than this, listing the whole dataset probably takes fewer requests. */
+const maxFolders = 16
+
+/** The folders or files below which all files of a part are; `.` is the root. @throws like `splitsOf` */
+export function foldersOf(dataset: string, card: unknown, part: string | null): readonly string[] {
+  const configuration = chosen(dataset, configurationsOf(card), part)
+  const fixedIn = (pattern: string) => (pattern.startsWith('!') ? '.' : picomatch.scan(pattern).base || '.')
+  if (configuration === null) return [fixedIn(part ?? '.').replace(/\/$/, '')]
+  const patterns = configuration.data_files?.flatMap(({ path }) => path) ?? ['*']
+  const folderOf = (pattern: string) =>
+    picomatch.scan(pattern).isGlob ? fixedIn(pattern) : posix.dirname(pattern)
+  const folders = [...new Set(patterns.map((one) => posix.join(configuration.data_dir ?? '', folderOf(one))))]
+  return folders.length > maxFolders ? ['.'] : folders.sort()
 }
 
 /**
@@ -166,6 +182,9 @@ function subsetsOf(files: readonly Listed[], configurations: readonly Configurat
   return configurations.length > 0 ? namesOf(configurations) : listed(folders)
 }
 
+/** Its remedy names the dataset's other parts. */
+export class NoText extends UserError {}
+
 function noTextIn(
   dataset: string,
   part: string | null,
@@ -176,7 +195,8 @@ function noTextIn(
   if (part !== null && /^\w+$/.test(part) && kindNamedIn(part) !== null)
     return dataError(message, `if that is a split, use hf://${dataset} with --split ${part}`)
   const parts = subsetsOf(files, configurations)
-  return dataError(
+  return new NoText(
+    'data',
     message,
     parts === '' ? 'choose another dataset' : `name one of its parts, as in hf://${dataset}/PART: ${parts}`,
   )

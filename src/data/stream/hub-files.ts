@@ -47,7 +47,7 @@ export function hubFiles(address: string, data: SplitRequest & { readonly corpus
       if (file !== undefined) return read(file)
       throw new Outage(
         `the hub no longer has ${name} at commit ${revision}, and its newest commit has changed or removed that file`,
-        'ask its owner to restore the file, or have the founder go on with --new-data and --corpus in skein up --resume',
+        'ask its owner to restore the file, or let the founder stop the run and go on with the newest commit: skein up --resume --out RUN-FOLDER --new-data',
       )
     }
   }

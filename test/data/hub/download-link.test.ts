@@ -44,10 +44,10 @@ async function hubRequests(uses: number): Promise<number> {
 }
 
 describe('A large file on the hub', () => {
-  it('takes two requests to the hub, which alone gets the token', async () =>
-    assert.equal(await hubRequests(100), 2))
+  it('takes one request to the hub, which alone gets the token', async () =>
+    assert.equal(await hubRequests(100), 1))
 
-  it('gets a new link when the old one has expired', async () => assert.equal(await hubRequests(10), 4))
+  it('gets a new link when the old one has expired', async () => assert.equal(await hubRequests(10), 3))
 
   it('is requested from the hub range by range if its links cannot be reused', async () =>
     assert.equal(await hubRequests(0), content.length + 1))

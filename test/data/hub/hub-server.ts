@@ -32,6 +32,8 @@ export interface MadeDataset {
   readonly large?: RegExp
   /** The token that clients need for any access. */
   readonly token?: string
+  /** Whether the hub redirects downloads to a server of their own. */
+  readonly redirects?: boolean
 }
 
 /** Reaches a server without a token, and keeps downloads in `folder`. */
@@ -78,14 +80,29 @@ export class HubServer {
   brokenFrom = 0
   /** The next answers, each with only a status and headers. */
   readonly busy: [status: number, headers: Readonly<Record<string, string>>][] = []
+  /** The folder of each page of a listing that was requested. */
+  readonly listings: string[] = []
+  /** The commits from which files were requested. */
+  readonly commits = new Set<string>()
+  /** While this is set, the download server drops every connection. */
+  isBlocked = false
+  /** While this is set, requests get no answer, or downloads only a half. */
+  silence: 'answers' | 'downloads' | null = null
   readonly #server: Server
+  readonly #storage: Server
 
   constructor(private readonly dataset: MadeDataset) {
     this.#server = createServer((request, response) => this.#answer(request, response))
+    this.#storage = createServer((request, response) =>
+      this.isBlocked
+        ? response.destroy()
+        : this.#give(response, this.#fileAt(decodeURIComponent(request.url!.slice(1)))!, request),
+    )
   }
 
   async open(): Promise<string> {
-    await new Promise<void>((resolve) => this.#server.listen(0, '127.0.0.1', resolve))
+    for (const server of [this.#server, this.#storage])
+      await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
     return this.endpoint
   }
 
@@ -94,12 +111,16 @@ export class HubServer {
   }
 
   async close(): Promise<void> {
-    this.#server.closeAllConnections()
-    await new Promise((resolve) => this.#server.close(resolve))
+    for (const server of [this.#server, this.#storage]) {
+      server.closeAllConnections()
+      await new Promise((resolve) => server.close(resolve))
+    }
   }
 
-  #answer({ method, url = '', headers }: IncomingMessage, response: ServerResponse): void {
+  #answer(request: IncomingMessage, response: ServerResponse): void {
+    const { method, url = '', headers } = request
     this.requests += 1
+    if (this.silence === 'answers') return
     if (this.isDown) return void response.writeHead(503).end()
     const busy = this.busy.shift()
     if (busy !== undefined) return void response.writeHead(...busy).end()
@@ -119,19 +140,39 @@ export class HubServer {
     if (what === 'revision') return this.#tell(response, commit)
     const { hashes } = this.dataset
     if (what === 'tree' && hashes !== undefined) return refuse(404, '')
-    if (what === 'tree')
-      return this.#list(response, pathname, Number(searchParams.get('cursor') ?? 0), isShutOut)
-    const generated = this.dataset.generated?.get(path.join('/'))
-    if (generated !== undefined) return this.#give(response, generated, headers.range)
-    const file = this.dataset.files[path.join('/')]
+    const named = path.join('/')
+    if (what === 'tree') {
+      const isFound = this.#list(
+        response,
+        pathname,
+        named,
+        Number(searchParams.get('cursor') ?? 0),
+        isShutOut,
+      )
+      return isFound ? undefined : refuse(404, `${named} does not exist on "${commit}"`)
+    }
+    this.commits.add(commit)
+    const file = this.#fileAt(named)
     if (file === undefined) return refuse(404, 'Entry not found')
     if (isShutOut) return refuse(401, 'Please log in.')
+    if (this.dataset.redirects) {
+      const { port } = this.#storage.address() as AddressInfo
+      return void response
+        .writeHead(302, { location: `http://127.0.0.1:${port}/${encodeURIComponent(named)}` })
+        .end()
+    }
+    if (method !== 'HEAD' || hashes === undefined) return this.#give(response, file, request)
+    this.named.push(named)
+    response
+      .writeHead(200, { etag: `"${hashes(this.dataset.files[named])}"`, 'content-length': file.bytes })
+      .end()
+  }
+
+  #fileAt(path: string): GeneratedFile | undefined {
+    const file = this.dataset.files[path]
+    if (file === undefined) return this.dataset.generated?.get(path)
     const content = Buffer.from(file)
-    const read = (start: number, end: number) => content.subarray(start, end)
-    if (method !== 'HEAD') return this.#give(response, { bytes: content.length, read }, headers.range)
-    this.named.push(path.join('/'))
-    const etag = `"${hashes?.(file)}"`
-    response.writeHead(200, { etag, 'content-length': content.length }).end()
+    return { bytes: content.length, read: (start, end) => content.subarray(start, end) }
   }
 
   #commitOf(revision: string): string | undefined {
@@ -155,29 +196,47 @@ export class HubServer {
     response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(info))
   }
 
-  #list(response: ServerResponse, pathname: string, start: number, isMasked: boolean): void {
-    const entries = Object.entries(this.dataset.files).map(([path, content]) => {
-      const size = Buffer.from(content).length
-      const lfs = { oid: isMasked ? '*'.repeat(64) : lfsHash(content), size, pointerSize: 130 }
-      return {
-        type: 'file',
-        path,
-        oid: gitHash(content),
-        size,
-        ...(this.dataset.large?.test(path) && { lfs }),
-      }
-    })
-    for (const [path, { bytes }] of this.dataset.generated ?? [])
+  /** @returns false if there is no such folder */
+  #list(
+    response: ServerResponse,
+    pathname: string,
+    folder: string,
+    start: number,
+    isMasked: boolean,
+  ): boolean {
+    this.listings.push(folder)
+    const isInside = ([path]: [string, unknown]) => folder === '' || path.startsWith(`${folder}/`)
+    const entries = Object.entries(this.dataset.files)
+      .filter(isInside)
+      .map(([path, content]) => {
+        const size = Buffer.from(content).length
+        const lfs = { oid: isMasked ? '*'.repeat(64) : lfsHash(content), size, pointerSize: 130 }
+        return {
+          type: 'file',
+          path,
+          oid: gitHash(content),
+          size,
+          ...(this.dataset.large?.test(path) && { lfs }),
+        }
+      })
+    for (const [path, { bytes }] of [...(this.dataset.generated ?? [])].filter(isInside))
       entries.push({ type: 'file', path, oid: gitHash(path), size: bytes })
+    if (folder !== '' && entries.length === 0) return false
     const page = this.dataset.generated === undefined ? PAGE : 1_000
     const next = `<${this.endpoint}${pathname}?cursor=${start + page}>; rel="next"`
     const more = start + page < entries.length ? { link: next } : {}
     response
       .writeHead(200, { 'content-type': 'application/json', ...more })
       .end(JSON.stringify(entries.slice(start, start + page)))
+    return true
   }
 
-  #give(response: ServerResponse, { bytes, read }: GeneratedFile, range: string | undefined): void {
+  #give(
+    response: ServerResponse,
+    { bytes, read }: GeneratedFile,
+    { method, headers: { range } }: IncomingMessage,
+  ): void {
+    if (method === 'HEAD') return void response.writeHead(200, { 'content-length': bytes }).end()
     const [first, last] = (range?.slice('bytes='.length) ?? `0-${bytes - 1}`).split('-').map(Number)
     const part = read(first, Math.min(bytes, last + 1))
     this.sent += part.length
@@ -189,6 +248,7 @@ export class HubServer {
     })
     if (isProbe) return void response.end(part)
     this.ranges.push(`${first}-${last}`)
+    if (this.silence === 'downloads') return void response.write(part.subarray(0, part.length >> 1))
     if (this.broken === 0 || first < this.brokenFrom) return void response.end(part)
     this.broken -= 1
     response.write(part.subarray(0, part.length >> 1), () => response.destroy())

@@ -151,6 +151,74 @@ describe('A dataset of the hub', () => {
         assert.ok((await open(`hf://geese/stories/${named}`)).train.length > 0)
     }))
 
+  it('is listed only in the folders that its card names for the subset', () => {
+    const read = () => new Uint8Array(1)
+    const names = (folder: string, length: number) =>
+      Array.from({ length }, (_, i) => `${folder}/c4-train.${i}.json.gz`)
+    const paths = [...names('en', 1_024), ...names('en.noclean', 7_168), 'held/en/c4-validation.json.gz']
+    const data_files = [
+      { split: 'train', path: 'en/c4-train.*.json.gz' },
+      { split: 'validation', path: 'held/en/c4-validation.json.gz' },
+    ]
+    const card = {
+      configs: [
+        { config_name: 'en', data_files },
+        { config_name: 'noclean', data_dir: 'en.noclean' },
+      ],
+    }
+    const generated = new Map(paths.map((path) => [path, { bytes: 1, read }]))
+    return withHub({ ...made, files: {}, card, generated }, async (open, server) => {
+      await assert.rejects(
+        open('hf://geese/stories'),
+        refusal(/several subsets, but no default: en, noclean/),
+      )
+      const { train, heldOut } = await open('hf://geese/stories/en')
+      assert.deepEqual([train.length, heldOut.length], [1_024, 1])
+      await open(`hf://geese/stories/en@${newer}`)
+      assert.deepEqual(server.listings, ['en', 'en', 'held/en'])
+      assert.equal((await open(`hf://geese/stories/noclean@${newer}`)).train.length, 7_168)
+    })
+  })
+
+  it('has the same files in each part as a list of all its files gives', () => {
+    const paths = [
+      'a.txt',
+      'de/a.txt',
+      'de/more/b.txt',
+      'en/a.txt',
+      'en/b.txt',
+      'en [old]/a.txt',
+      'en2/a.txt',
+    ]
+    const declared = {
+      wide: '**/a.txt',
+      both: '{de,en}/*',
+      two: ['./en/*', 'de/**', 'de/more/*', 'fr/*'],
+      not: '!en/*',
+    }
+    const configs = [
+      ...Object.entries(declared).map(([config_name, data_files]) => ({ config_name, data_files })),
+      { config_name: 'inside', data_dir: 'de/', data_files: 'more/b.txt' },
+    ]
+    const files = Object.fromEntries(paths.map((path) => [path, path]))
+    return withHub({ ...made, files, card: { configs } }, async (open) => {
+      const others = ['en', 'en [old]', 'de/more', 'de/more/b.txt', 'a.txt', 'en*/a.txt', 'de/**/b.txt']
+      for (const part of [...configs.map(({ config_name }) => config_name), ...others]) {
+        const all = paths.map((path) => ({ path }))
+        assert.deepEqual(
+          (await open(`hf://geese/stories/${part}`)).train.map(({ name }) => name),
+          splitsOf('geese/stories', all, { configs }, part).train.map(({ path }) => `geese/stories/${path}`),
+          part,
+        )
+      }
+    })
+  })
+
+  it('names its other parts if a folder has no text', () =>
+    withHub({ ...made, files: { ...made.files, 'maps/a.png': 'map' } }, (open) =>
+      assert.rejects(open('hf://geese/stories/maps'), refusal(/no text, .* in maps$/, /PART: en, de, maps$/)),
+    ))
+
   it('that is private is available with a token', () =>
     withHub({ ...made, token: 'hf_secret' }, async (open) => {
       await assert.rejects(

@@ -39,7 +39,7 @@ function member(sentences: readonly string[], file: number, index: number): Buff
 export interface WebDatasetShape {
   readonly files: number
   readonly fileBytes: number
-  /** The lengths at which files end, by their numbers, although the hub lists their full size. */
+  /** The lengths after which files have only zeros, by their numbers. */
   readonly truncated?: ReadonlyMap<number, number>
 }
 
@@ -48,13 +48,13 @@ export function webDataset(text: string, { files, fileBytes, truncated }: WebDat
   const generated = new Map<string, GeneratedFile>()
   for (let file = 0; file < files + 2; file++) {
     const [split, number, of] = file < files ? ['train', file, files] : ['validation', file - files, 2]
-    const read = (start: number, wanted: number) => {
-      const end = Math.max(start, Math.min(wanted, truncated?.get(file) ?? wanted))
+    const read = (start: number, end: number) => {
       const first = Math.floor(start / memberBytes)
       const members = Array.from({ length: Math.ceil(end / memberBytes) - first }, (_, i) =>
         member(sentences, file, first + i),
       )
-      return Buffer.concat(members).subarray(start - first * memberBytes, end - first * memberBytes)
+      const bytes = Buffer.concat(members).subarray(start - first * memberBytes, end - first * memberBytes)
+      return bytes.fill(0, Math.max(0, Math.min(end, truncated?.get(file) ?? end) - start))
     }
     const [own, all] = [number, of].map((one) => String(one).padStart(5, '0'))
     generated.set(`en/c4-${split}.${own}-of-${all}.json.gz`, {

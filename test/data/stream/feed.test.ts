@@ -1,6 +1,6 @@
 // From blocks to batches: reading ahead, the cache on disk, and the rows of a step.
 import assert from 'node:assert/strict'
-import { appendFileSync, readdirSync, truncateSync } from 'node:fs'
+import { appendFileSync, readdirSync, rmSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { cachedBlocks } from '../../../src/peer/dataset/stream/block-cache.js'
@@ -122,6 +122,16 @@ describe('The cache of blocks', () => {
     for (const block of [1, 3, 4])
       assert.equal((await second(0, cursorAt(block))).tokens[39], 40 * block + 39)
     assert.deepEqual(reads, [1, 2, 3, 4, 3])
+  })
+
+  it('goes on if its folder is deleted', async () => {
+    const { read, reads } = countingFeed()
+    const blocks = join(folder(), 'blocks')
+    const cached = cachedBlocks(blocks, read, options)
+    await cached(0, cursorAt(1))
+    rmSync(blocks, { recursive: true })
+    for (const block of [1, 2, 1, 2]) assert.equal((await cached(0, cursorAt(block))).tokens[0], 40 * block)
+    assert.deepEqual(reads, [1, 1, 2])
   })
 })
 

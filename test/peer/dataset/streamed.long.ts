@@ -25,10 +25,13 @@ const real = { engine: 'onnx-cpu' } as const
 describe('A run on a streamed dataset', () => {
   const nest = new Nest()
   const given = process.env
+  const made = { ...webDataset(sentences, { files: 1_024, fileBytes: 1e8 }), redirects: true }
+  const revisions = { main: '' }
   let hub: HubServer
   beforeEach(async () => {
     await nest.open()
-    hub = new HubServer(webDataset(sentences, { files: 1_024, fileBytes: 1e8 }))
+    revisions.main = made.revisions.main
+    hub = new HubServer({ ...made, revisions })
     process.env = { ...given, HF_ENDPOINT: await hub.open(), XDG_CACHE_HOME: nest.folder('cache') }
   })
   afterEach(async () => {
@@ -133,6 +136,67 @@ describe('A run on a streamed dataset', () => {
       resumed.of('assigned').map(({ position }) => position),
       [6, 9, 12, 15],
     )
+  })
+
+  it('supplies tokens to a worker that reaches the hub but not its download servers', async () => {
+    const swarm = tinySwarm({ ...endless, data: onHub }, ['anser', 'branta'])
+    const anser = nest.start({ name: 'anser', founder: true, swarm, corpus: null, ...real, slowdown: 20 })
+    await anser.next('applied')
+    const behindFirewall = Object.assign(new HubServer(made), { isBlocked: true })
+    try {
+      // The peers share this process, and a reading thread keeps the environment that it was started with.
+      process.env.HF_ENDPOINT = await behindFirewall.open()
+      const branta = await joinSlowly(anser)
+      await branta.next('run-started')
+      process.env.HF_ENDPOINT = hub.endpoint
+      await branta.next('warning', ({ message }) =>
+        /cannot be read at the moment.*members.*download servers/.test(message),
+      )
+      await anser.next('applied', ({ worker }) => worker === 'branta')
+      await Promise.all([anser.stop(), branta.stop()])
+      assert.equal(behindFirewall.sent, 0)
+      const [served, fetched] = [await blocksOf('anser'), await blocksOf('branta')]
+      assert.ok(fetched.size > 0)
+      for (const [block, text] of fetched) assert.equal(served.get(block), text)
+    } finally {
+      await behindFirewall.close()
+    }
+  })
+
+  it('resumes with the same tokens and a larger budget after the history was squashed, without its caches', async () => {
+    const anser = { name: 'anser', founder: true, corpus: null, ...real }
+    await nest.start({ ...anser, swarm: tinySwarm({ data: onHub, stop: { versions: 2 } }) }).ended
+    const before = await blocksOf('anser')
+    revisions.main = 'd'.repeat(40)
+    for (const cache of [nest.folder('cache'), peerPaths(nest.folder('anser'), 'anser').blocks])
+      await rm(cache, { recursive: true })
+    const resumed = nest.start({
+      ...anser,
+      swarm: tinySwarm({ data: onHub, stop: { versions: 4 } }),
+      resume: true,
+    })
+    assert.equal((await resumed.ended).kind, 'finished')
+    assert.ok(resumed.of('contributed').length >= 2)
+    assert.doesNotMatch(warnings(resumed).join('\n'), /cannot be read/)
+    assert.equal((await blocksOf('anser')).get('0-0'), before.get('0-0') ?? assert.fail())
+  })
+
+  it('goes on if its folder of blocks is deleted', async () => {
+    const swarm = tinySwarm({ ...endless, data: { shards: 1, tokens: 20_000 }, localSteps: 10 })
+    const anser = nest.start({
+      name: 'anser',
+      founder: true,
+      swarm,
+      corpus: await localFolder(false),
+      ...real,
+    })
+    await anser.next('applied')
+    await rm(peerPaths(nest.folder('anser'), 'anser').blocks, { recursive: true, maxRetries: 20 })
+    const later = anser.of('applied').length + 4
+    await anser.next('applied', ({ version }) => version > later)
+    await anser.stop()
+    assert.doesNotMatch(warnings(anser).join('\n'), /ENOENT/)
+    assert.ok((await blocksOf('anser')).size > 0)
   })
 
   it('lets a worker join through a holder alone', async () => {
