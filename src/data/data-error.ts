@@ -98,6 +98,12 @@ export const zeroByteError = (path: string, place: number): UserError =>
     "remove the zeros, for example with `tr -d '\\000'`; if the file is not text, leave it out",
   )
 
+export const brokenPacking = (path: string, format: 'gzip' | 'zstd', why: string): UserError =>
+  dataError(
+    `${path} is not a complete ${format} file: ${why}`,
+    `download the file again (${format} -t checks it), or unpack it`,
+  )
+
 export const emptyCorpusError = (path: string): UserError =>
   dataError(`the corpus ${path} is empty`, 'choose a file or folder that contains text')
 

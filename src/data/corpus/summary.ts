@@ -34,7 +34,8 @@ const sheetName = /(?<=\.xls[xm])\/[^/]+$/
 function kindsOf(files: readonly Pick<LeftOut, 'path' | 'bytes'>[], isRead: boolean): readonly FileKind[] {
   const kinds = new Map<string, FileKind>()
   for (const { path, bytes: more = 0 } of files) {
-    const ending = /\.[a-z\d]{1,10}(\.gz|\.zst)?$/.exec(path.toLowerCase().replace(sheetName, ''))?.[0] ?? ''
+    const ending =
+      /\.[a-z\d]{1,10}(\.gz|\.zstd?)?$/.exec(path.toLowerCase().replace(sheetName, ''))?.[0] ?? ''
     const { count = 0, bytes = 0, paths = [] } = kinds.get(ending) ?? {}
     kinds.set(ending, {
       ending,

@@ -1,9 +1,9 @@
 // Streams the bytes of a file, decompressed if it is gzip or zstd.
 import { pipeline, Readable } from 'node:stream'
 import { createGunzip } from 'node:zlib'
-import { Decompress } from 'fzstd'
 import type { DataFile } from '../corpus/data-file.js'
-import { dataError } from '../data-error.js'
+import { brokenPacking } from '../data-error.js'
+import { unpackedZstd } from './zstd.js'
 
 export type ByteStream = AsyncGenerator<Uint8Array, void, undefined>
 
@@ -11,19 +11,15 @@ export type ByteStream = AsyncGenerator<Uint8Array, void, undefined>
 const pieceBytes = 2 ** 20
 
 /** Whether a file is compressed, judging by its name alone. */
-export const isCompressed = (name: string): boolean => /\.(gz|zst)$/i.test(name)
+export const isCompressed = (name: string): boolean => /\.(gz|zstd?)$/i.test(name)
 
 /** The name without the extension for compression. */
-export const decompressedName = (name: string): string => name.replace(/\.(gz|zst)$/i, '')
+export const decompressedName = (name: string): string => name.replace(/\.(gz|zstd?)$/i, '')
 
-/** The first bytes of compressed files, which are recognised even if the extension is missing. */
-const packings = { gzip: [0x1f, 0x8b], zstd: [0x28, 0xb5, 0x2f, 0xfd] } as const
-type Packing = keyof typeof packings
-
-/** Judges by the first bytes of a file. */
-export function compressionOf(head: Uint8Array): Packing | null {
-  const found = Object.entries(packings).find(([, magic]) => magic.every((byte, i) => head[i] === byte))
-  return (found?.[0] as Packing | undefined) ?? null
+/** Judges by the first bytes of a file, as its extension may be missing. A zstd file may begin with a frame to skip. */
+export function compressionOf(head: Uint8Array): 'gzip' | 'zstd' | null {
+  const magic = Buffer.from(head.subarray(0, 4)).toString('hex')
+  return magic.startsWith('1f8b') ? 'gzip' : /28b52ffd|5.2a4d18/.test(magic) ? 'zstd' : null
 }
 
 /**
@@ -41,7 +37,7 @@ export async function* decompressed(name: string, pieces: ByteStream, chunkSize 
   const all = continued(first.value, pieces)
   const packing = compressionOf(first.value)
   if (packing === null) yield* all
-  else yield* packing === 'gzip' ? gunzipped(name, all, chunkSize) : unpackedZstd(name, all)
+  else yield* packing === 'gzip' ? gunzipped(name, all, chunkSize) : unpackedZstd(name, all, chunkSize)
 }
 
 export async function* streamOf(bytes: Uint8Array): ByteStream {
@@ -66,33 +62,9 @@ async function* gunzipped(name: string, bytes: ByteStream, chunkSize: number): B
   try {
     yield* unpacked
   } catch (error) {
-    throw isZlibError(error) ? broken(name, 'gzip', error as Error) : error
+    throw isZlibError(error) ? brokenPacking(name, 'gzip', (error as Error).message) : error
   }
 }
 
 const isZlibError = (error: unknown): boolean =>
   error instanceof Error && 'code' in error && String(error.code).startsWith('Z_')
-
-/** Uses a package, because Node supports zstd only from version 22.15. */
-async function* unpackedZstd(name: string, bytes: ByteStream): ByteStream {
-  let unpacked: Uint8Array[] = []
-  const stream = new Decompress((piece) => unpacked.push(piece.slice()))
-  const push = (piece: Uint8Array, isLast: boolean): Uint8Array[] => {
-    unpacked = []
-    try {
-      stream.push(piece, isLast)
-    } catch (error) {
-      throw broken(name, 'zstd', error as Error)
-    }
-    return unpacked
-  }
-  for await (const piece of bytes) yield* push(piece, false)
-  yield* push(new Uint8Array(0), true)
-}
-
-const broken = (name: string, format: 'gzip' | 'zstd', cause: Error): Error =>
-  dataError(
-    `${name} is not a complete ${format} file: ${cause.message}`,
-    `download the file again (${format} -t checks it), or unpack it`,
-    cause,
-  )

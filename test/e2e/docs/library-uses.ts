@@ -6,7 +6,7 @@ export const libraryUses = {
       'iconv-lite',
       'jschardet',
       'commander',
-      'fzstd',
+      '@tootallnate/zstd-wasm',
       'htmlparser2',
       'hyparquet',
       'hyparquet-compressors',
