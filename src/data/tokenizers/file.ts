@@ -10,11 +10,8 @@ import { UserError } from '../../base/user-error.js'
 import { dataError } from '../data-error.js'
 import { RankedBpe } from './ranked-bpe.js'
 import { rankedVocabulary } from './ranked-file.js'
-import { asText, knownIds, needsWide, overrideTokenizer, type Tokenizer } from './tokenizer.js'
+import { asText, endTokenAmong, knownIds, needsWide, overrideTokenizer, type Tokenizer } from './tokenizer.js'
 import { type Encode, encoderWithWordCache } from './word-cache.js'
-
-/** Names that models give to the token that ends a document, the most likely first. */
-const endings = ['<|endoftext|>', '</s>', '<|end_of_text|>', '<eos>', '[SEP]']
 
 /** A peer opens its tokenizer several times as it starts, and building one takes up to seconds. */
 let lastOpened: WeakRef<Tokenizer> | undefined
@@ -39,31 +36,38 @@ export function tokenizerIn(path: string, text: string): Tokenizer {
   const json = parsed(path, text)
   const ranked = rankedVocabulary(json)
   const tokenizer = ranked === null ? byLibrary(path, name, text, json) : new RankedBpe(name, ranked, text)
-  const startOfText = startSchema.safeParse(json).data
-  if (startOfText === undefined) return tokenizer
-  if (startOfText < tokenizer.vocabulary) return overrideTokenizer(tokenizer, { startOfText })
-  throw notTokenizer(path, `it begins texts with token ${startOfText}, which it does not have`)
+  const added = addedByPostProcessor(json)
+  const startOfText = added.find(({ start }) => start !== undefined)?.start
+  if (startOfText !== undefined && startOfText >= tokenizer.vocabulary)
+    throw notTokenizer(path, `it begins texts with token ${startOfText}, which it does not have`)
+  const endOfText = added.find(({ end = Infinity }) => end < tokenizer.vocabulary)?.end ?? tokenizer.endOfText
+  const isAsRead = startOfText === undefined && endOfText === tokenizer.endOfText
+  return isAsRead ? tokenizer : overrideTokenizer(tokenizer, { startOfText, endOfText })
 }
 
-/** A step after tokenizing that puts a token in front. */
-const prepending = z
-  .object({
-    single: z.tuple([z.object({ SpecialToken: z.object({ id: z.string() }) })], z.unknown()),
-    special_tokens: z.record(z.string(), z.object({ ids: z.array(z.number().int().nonnegative()) })),
-  })
-  .transform(({ single: [first], special_tokens }) => special_tokens[first.SpecialToken.id]?.ids?.[0])
+const tokenId = z.number().int().nonnegative()
 
-/** The id of BOS, if it is added. transformers too goes by this alone, whatever `add_bos_token` says. */
-const startSchema = z
-  .object({
-    post_processor: z.union([
-      prepending,
-      z
-        .object({ processors: z.array(prepending.optional().catch(undefined)) })
-        .transform(({ processors }) => processors.find((id) => id !== undefined)),
-    ]),
-  })
-  .transform(({ post_processor }) => post_processor)
+/** The tokens that a step after tokenizing puts before and after a text. */
+const stepSchema = z.union([
+  z
+    .object({
+      single: z.array(z.object({ SpecialToken: z.object({ id: z.string() }).optional() })),
+      special_tokens: z.record(z.string(), z.object({ ids: z.array(tokenId) })),
+    })
+    .transform(({ single, special_tokens }) => {
+      const ids = single.map(({ SpecialToken: token }) => token && special_tokens[token.id]?.ids?.[0])
+      return { start: ids[0], end: ids[single.findIndex((part) => !part.SpecialToken) + 1] }
+    }),
+  z
+    .object({ sep: z.tuple([z.string(), tokenId]) })
+    .transform(({ sep }) => ({ start: undefined, end: sep[1] })),
+])
+
+/** For BOS, transformers too goes by this alone, whatever `add_bos_token` says. */
+function addedByPostProcessor({ post_processor: all }: Part) {
+  const steps = z.object({ processors: z.array(z.unknown()) }).safeParse(all).data?.processors ?? [all]
+  return steps.flatMap((step) => stepSchema.safeParse(step).data ?? [])
+}
 
 async function read(path: string): Promise<string> {
   try {
@@ -77,10 +81,10 @@ async function read(path: string): Promise<string> {
   }
 }
 
-function parsed(path: string, text: string): object {
+function parsed(path: string, text: string): Part {
   try {
     const json: unknown = JSON.parse(text)
-    if (typeof json === 'object' && json !== null && 'model' in json) return json
+    if (typeof json === 'object' && json !== null && 'model' in json) return json as Part
   } catch (cause) {
     throw notTokenizer(path, (cause as Error).message)
   }
@@ -132,8 +136,7 @@ class FileTokenizer implements Tokenizer {
     let last = -1
     for (const id of ids.values()) last = Math.max(last, id)
     this.vocabulary = last + 1
-    const ending = endings.find((token) => ids.has(token))
-    this.endOfText = ending === undefined ? null : ids.get(ending)!
+    this.endOfText = endTokenAmong(ids)
     const { unk_token: token, unk_id: id } = unknownSchema.parse(json).model
     this.unknown = id ?? (token == null ? null : (ids.get(token) ?? null))
     const end = [...this.#ids('\n')]

@@ -4,7 +4,7 @@ import { BytePairEncodingCore } from 'gpt-tokenizer/BytePairEncodingCore'
 import { R50K_TOKEN_SPLIT_REGEX } from 'gpt-tokenizer/encodingParams/constants'
 import { type TokenArray, tokensFrom } from '../../base/tokens.js'
 import { byteLevelJson, type TokenBytes } from './byte-level.js'
-import { asText, knownIds, needsWide, type Tokenizer } from './tokenizer.js'
+import { asText, endTokenAmong, knownIds, needsWide, type Tokenizer } from './tokenizer.js'
 
 export interface RankedVocabulary {
   /** By id. */
@@ -31,7 +31,7 @@ export class RankedBpe implements Tokenizer {
     this.vocabulary = tokens.length + special.length
     this.#written = new Set(special)
     const ids = new Map(special.map((token, i) => [token, tokens.length + i]))
-    this.endOfText = ids.get(endOfTextToken) ?? null
+    this.endOfText = endTokenAmong(ids)
     this.#core = new BytePairEncodingCore({
       bytePairRankDecoder: tokens.map((token) => textOf(token) ?? Array.from(token)),
       specialTokensEncoder: ids,

@@ -36,6 +36,13 @@ export interface Tokenizer {
   decode(ids: Iterable<number>): string
 }
 
+/** Names that models give to the token that ends a document, the most likely first. */
+const endings = ['<|endoftext|>', '</s>', '<|end_of_text|>', '<eos>', '[EOS]', '<EOS>', '<|eos|>', '[SEP]']
+
+/** The end token by its name. One that a tokenizer.json appends to each text takes its place. */
+export const endTokenAmong = (ids: ReadonlyMap<string, number>): number | null =>
+  endings.map((name) => ids.get(name)).find((id) => id !== undefined) ?? null
+
 /** A tokenizer that differs from another one in some respects. */
 export function overrideTokenizer(tokenizer: Tokenizer, changes: Partial<Tokenizer>): Tokenizer {
   const { name, vocabulary, endOfText, startOfText, special, ends, unknown } = tokenizer

@@ -15,7 +15,7 @@ import { dataManifest, readerStamp } from '../../data/manifest.js'
 import { openSamples } from '../../data/samples/open-samples.js'
 import { type SplitOptions, splitCorpus } from '../../data/splits/split.js'
 import type { FoundSource } from '../../data/stream/survey.js'
-import { openRunTokenizer, openTokenizer } from '../../data/tokenizers/open-tokenizer.js'
+import { isBuiltinTokenizer, openRunTokenizer, openTokenizer } from '../../data/tokenizers/open-tokenizer.js'
 import { overrideTokenizer, type Tokenizer } from '../../data/tokenizers/tokenizer.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
@@ -91,6 +91,10 @@ async function readDataset(
     return { tokens: samples, tokenizer: null, manifest: dataManifest(samples, null), source }
   }
   const tokenizer = await openRunTokenizer(data)
+  if (tokenizer.endOfText === null && !isBuiltinTokenizer(data.tokenizer))
+    listener.warn(
+      `No end token was found in ${data.tokenizer}, so documents run together and the model cannot learn to stop. If it has one, give its id with --set 'run.data.specialTokens.eos=[ID]'.`,
+    )
   const splitting = { heldOut: data.heldOut, shards: data.shards, context: predictionsOf(model) }
   if (corpus === builtinName) return builtinDataset(tokenizer, splitting, listener)
   const sources: FoundSource[] = []

@@ -21,7 +21,7 @@ const specialTokensSchema = z.strictObject({
     .max(MAX_END_TOKENS)
     .optional()
     .describe(
-      'Ids of the EOS tokens, at which generation stops. The first one ends each plain-text document; by default `<|endoftext|>` or `</s>` does.',
+      'Ids of the EOS tokens, at which generation stops. The first one ends each plain-text document; by default the token that the `tokenizer.json` appends does, or one with a name such as `<|endoftext|>` or `</s>`.',
     ),
   pad: id.optional().describe('Id of the padding token, for other programs.'),
   unk: id.optional().describe('Id of the token for unknown characters.'),
