@@ -28,7 +28,7 @@ const checkedPath = (folder: string): string => join(folder, `.reader-${readerSt
 /** Streams have been read in the same way since they exist. */
 export const mayBeReadDifferently = (folder: string, { run, data }: Genesis): boolean =>
   isOfLanguage(run.model) &&
-  run.data.corpus !== builtinName &&
+  (run.data.corpus !== builtinName || data.tokenizer !== undefined) &&
   data.rules !== readerStamp &&
   data.stream === undefined &&
   !existsSync(checkedPath(folder))

@@ -3,11 +3,13 @@ import assert from 'node:assert/strict'
 import { gzipSync } from 'node:zlib'
 import { UserError } from '../../../src/base/user-error.js'
 import { openBytes } from '../../../src/data/formats/bytes.js'
+import { wholeFile } from '../../../src/data/formats/file-part.js'
+import { idsOfTokenFile } from '../../../src/data/formats/token-files.js'
 import { blockBytes } from '../../../src/data/hub/cached-file.js'
 import { type HubDataset, openHubDataset } from '../../../src/data/hub/hub.js'
 import { formatReference, hubReference } from '../../../src/data/hub/reference.js'
 import { splitsOf } from '../../../src/data/hub/splits.js'
-import { withFiles } from '../files.js'
+import { megatronIndexOf, withFiles, zstdOf } from '../files.js'
 import { HubServer, type MadeDataset, placeAt } from './hub-server.js'
 
 const [older, newer] = ['a'.repeat(40), 'b'.repeat(40)]
@@ -310,4 +312,26 @@ describe('The files of a dataset', () => {
     )
     assert.deepEqual(splits(['a.txt'], 'wikitext-2', { configs }), [['a.txt'], []])
   })
+})
+
+describe('A folder on the hub that no card declares', () => {
+  const files = {
+    'ids/a.bin': Buffer.from([1, 0, 2, 0, 3, 0]),
+    'ids/a.idx': megatronIndexOf([[2], [1]], 2),
+    'texts/a.jsonl.zstd': zstdOf(Buffer.from('{"text": "one"}')),
+  }
+
+  it('may have files that end with .zstd', () =>
+    withHub({ ...made, files }, async (open) => {
+      assert.equal(await contentOf((await open('hf://geese/stories/texts')).train), '{"text": "one"}')
+    }))
+
+  for (const part of ['ids', 'ids/a.bin', 'ids/*.bin'])
+    it(`gives a file of Megatron its index: ${part}`, () =>
+      withHub({ ...made, files }, async (open) => {
+        const documents = []
+        for (const file of (await open(`hf://geese/stories/${part}`)).train)
+          for await (const ids of idsOfTokenFile(file, 9, wholeFile)) documents.push(String(ids))
+        assert.deepEqual(documents, ['1,2,9', '3,9'])
+      }))
 })

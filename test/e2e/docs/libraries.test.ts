@@ -7,9 +7,9 @@ import { packageRoot } from '../../../src/base/node/package-root.js'
 import { libraryUses } from './library-uses.js'
 import { textOf } from './pages.js'
 
-/** Captures the package of a static import, a dynamic import or a require. */
+/** Captures the package of a static import, a dynamic import or a require, or whose file is looked up. */
 const packageImport =
-  /(?:^(?:import|export) (?:.* from )?|\bimport\(\s*|require\()['"]((?:@[\w-]+\/)?\w[\w.-]*)['"/]/gm
+  /(?:^(?:import|export) (?:.* from )?|\bimport\(\s*|require\(|\.resolve\()['"]((?:@[\w-]+\/)?\w[\w.-]*)['"/]/gm
 
 describe('The libraries that the command imports', () => {
   it('are all listed in library-uses.ts, with the test that uses them in the installed package', () => {

@@ -52,7 +52,15 @@ export const libraryUses = {
   ],
   'is found by its key in a private DHT': ['@libp2p/interface', '@libp2p/utils', 'hyperdht', 'race-signal'],
   'shows a run for browsers in a terminal, as a QR code, as metrics and as plots': [
-    ...['@libp2p/webrtc', '@noble/curves', '@noble/hashes', '@resvg/resvg-js', 'asciichart', 'log-update'],
+    ...[
+      '@libp2p/webrtc',
+      '@noble/curves',
+      '@noble/hashes',
+      '@resvg/resvg-js',
+      'dejavu-fonts-ttf',
+      'asciichart',
+      'log-update',
+    ],
     ...['node-datachannel', 'picocolors', 'prom-client', 'string-width', 'uqr', 'vega', 'vega-lite'],
   ],
 } as const
