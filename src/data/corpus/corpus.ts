@@ -11,6 +11,7 @@ import { usualColumn } from '../formats/columns.js'
 import { withoutText } from '../formats/documents.js'
 import type { Tokenizer } from '../tokenizers/tokenizer.js'
 import type { DataFile } from './data-file.js'
+import { type SampledFile, sampledFiles, thinned } from './even-sample.js'
 import {
   type CorpusListener,
   type CorpusSource,
@@ -55,15 +56,20 @@ export async function openCorpus(
   return readCorpus(await corpusSource(named, listener), named, listener)
 }
 
-/** Reads a corpus, or the beginning of a very large one. @throws UserError as `openCorpus` does */
+/** Reads a corpus, or a sample of a very large one. @throws UserError as `openCorpus` does */
 export async function readCorpus(
   { train, heldOut: test, revision, documents }: CorpusSource,
   named: CorpusRequest,
   { reading, warn }: Pick<CorpusListener, 'reading' | 'warn'> = silentListener,
+  limit = maxBytes,
 ): Promise<Corpus> {
   const found = new CorpusStats(named)
-  const files = withinLimit(named, train, warn)
-  const tracked = withProgress([...files, ...(named.heldOut > 0 ? spreadWithinLimit(test) : [])], reading)
+  const files = withinLimit(train, limit, (what) => warn(`${named.corpus} ${what}`))
+  // Every peer reads the validation files at its start, and keeps only a little of them.
+  const tracked = withProgress(
+    [...files, ...(named.heldOut > 0 ? withinLimit(test, limit / 4) : [])],
+    reading,
+  )
   const text = await textOf({ files: tracked.slice(0, files.length), documents, found }, named)
   const ofTest = { files: tracked.slice(files.length), documents, found: new CorpusStats(undefined, found) }
   const own = await textOf(ofTest, named).catch((error) => {
@@ -72,15 +78,6 @@ export async function readCorpus(
     throw error
   })
   return { ...text, heldOut: own, source: named.corpus, revision, found, holdsOutByHash: true }
-}
-
-/** Limits the validation text that is read. Every peer reads it at startup, and keeps only a sample of so much. */
-const maxValidationBytes = 2 ** 28
-
-/** All validation files or, if they are very large, some at even distances. */
-function spreadWithinLimit(files: readonly DataFile[]): readonly DataFile[] {
-  const step = Math.max(1, Math.ceil(textIn(files) / maxValidationBytes))
-  return files.filter((_, index) => index % step === 0)
 }
 
 /**
@@ -94,6 +91,7 @@ export async function openTestText(
   listener: CorpusListener = silentListener,
   tokenizer?: Tokenizer,
   trained: LearnedLayout = {},
+  limit = maxBytes,
 ): Promise<CollectedText & Pick<Corpus, 'source' | 'found'> & Pick<CorpusSource, 'leftOut'>> {
   const named = { ...trained, ...asked }
   if (named.corpus === builtinName) return { ...builtinCorpus(), leftOut: [] }
@@ -102,7 +100,9 @@ export async function openTestText(
     listener,
     tokenizer,
   )
-  const files = withinLimit(named, heldOut.length > 0 ? heldOut : train, listener.warn)
+  const files = withinLimit(heldOut.length > 0 ? heldOut : train, limit, (what) =>
+    listener.warn(`${named.corpus} ${what}`),
+  )
   const read = {
     files: withProgress(files, listener.reading),
     documents,
@@ -129,7 +129,10 @@ export function builtinCorpus(): Corpus {
 }
 
 /** Wraps files so that reading them reports progress. */
-function withProgress(files: readonly DataFile[], reading: CorpusListener['reading']): readonly DataFile[] {
+function withProgress(
+  files: readonly SampledFile[],
+  reading: CorpusListener['reading'],
+): readonly SampledFile[] {
   if (reading === undefined) return files
   const total = files.reduce((sum, { bytes }) => sum + bytes, 0)
   let done = 0
@@ -159,22 +162,16 @@ function withProgress(files: readonly DataFile[], reading: CorpusListener['readi
 /** Above this size, a run streams its dataset. Training a tokenizer or judging a model needs no more text. */
 const maxBytes = 2 ** 30
 
-/** As many files as stay within the size limit, but at least one. */
+/** All files, or an even sample of about this many bytes of their text. */
 function withinLimit(
-  { corpus }: Named,
   files: readonly DataFile[],
-  warn: CorpusListener['warn'],
-): readonly DataFile[] {
-  if (files.length === 1 || !isTooLarge(files)) return files
-  const some = files.slice(
-    0,
-    Math.max(
-      1,
-      files.findIndex((_, i) => isTooLarge(files.slice(0, i + 1))),
-    ),
-  )
-  warn(`${corpus} is very large: only ${some.length} of its ${files.length} files are read.`)
-  return some
+  limit: number,
+  onSample?: (what: string) => void,
+): readonly SampledFile[] {
+  const share = limit / knownTextIn(files)
+  if (share >= 1) return files
+  onSample?.(`is very large: an even sample of about ${Number((100 * share).toPrecision(2))} % is used.`)
+  return sampledFiles(files, share)
 }
 
 /** Compressed text grows two- to fourfold when decompressed; this is the lower bound. */
@@ -190,15 +187,16 @@ const textIn = (files: readonly Sized[]): number =>
     0,
   )
 
+/** Documents are mostly images and fonts, so their size says nothing about their text. */
+const knownTextIn = (files: readonly Sized[]): number => textIn(files.filter((file) => !isDocument(file)))
+
 /** Whether files contain too much text to be read as a whole. */
-export const isTooLarge = (files: readonly Sized[]): boolean =>
-  // Documents are mostly images and fonts, so their size says nothing about their text.
-  textIn(files.filter((file) => !isDocument(file))) > maxBytes
+export const isTooLarge = (files: readonly Sized[]): boolean => knownTextIn(files) > maxBytes
 /** Whether files contain more text than should be held in memory. */
 export const isLarge = (files: readonly Sized[]): boolean => textIn(files) > maxBytesInMemory
 
 interface Reading extends Pick<CorpusSource, 'documents'> {
-  readonly files: readonly DataFile[]
+  readonly files: readonly SampledFile[]
   readonly found: CorpusStats
 }
 
@@ -207,13 +205,11 @@ async function textOf(
   { corpus, column = usualColumn, template }: Named,
 ): Promise<CollectedText> {
   const builder = new TextBuilder()
-  for (const file of files) {
+  for (const [place, file] of files.entries()) {
     let needsNewline = false
-    for await (const { starts, bytes, isMarked, quotesEnd, hash } of documents(file, {
-      column,
-      template,
-      found,
-    })) {
+    const all = documents(file, { column, template, found })
+    const parts = file.kept === undefined ? all : thinned(all, file.kept, place)
+    for await (const { starts, bytes, isMarked, quotesEnd, hash } of parts) {
       if (starts) builder.startDocument(hash, quotesEnd)
       if (isMarked) builder.isMarked = true
       builder.append(bytes)
