@@ -16,6 +16,8 @@ export interface Tokens {
 /** A range of token ids in a file, counted in tokens. */
 export interface TokenFile {
   readonly path: string
+  /** Set if this process keeps the file open, so that all its threads can read it even after it is deleted. */
+  readonly descriptor?: number
   readonly begin: number
   readonly length: number
   /** True if tokens have four bytes each instead of two. */

@@ -17,6 +17,9 @@ import { privateFile } from './owner-only.js'
 export const openTokens = (tokens: TokenArray | TokenFile): Tokens =>
   isArray(tokens) ? tokens : new TokensInFile(tokens)
 
+/** For a file in a cache, which may be deleted at any time. It stays open for the life of the thread. */
+export const keptOpen = (path: string) => ({ path, descriptor: openSync(path, 'r') })
+
 type Split = Readonly<Record<'train' | 'heldOut', TokenArray | TokenFile>>
 
 /** Opens both parts of a corpus. */
@@ -40,8 +43,7 @@ class TokensInFile implements Tokens {
   subarray(begin: number, end: number): TokenArray {
     const length = Math.max(0, Math.min(end, this.length) - begin)
     const bytes = new Uint8Array(length * this.BYTES_PER_ELEMENT)
-    // Stays open for the life of the process, so removing the file meanwhile does no harm.
-    this.#file ??= openSync(this.place.path, 'r')
+    this.#file ??= this.place.descriptor ?? openSync(this.place.path, 'r')
     for (let at = 0; at < bytes.length; ) {
       const from = (this.place.begin + begin) * this.BYTES_PER_ELEMENT + at
       const read = readSync(this.#file, bytes, at, bytes.length - at, from)

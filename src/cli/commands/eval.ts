@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto'
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type Command, Option } from 'commander'
-import { TokenWriter } from '../../base/node/token-file.js'
+import { keptOpen, TokenWriter } from '../../base/node/token-file.js'
 import { confidenceInterval } from '../../base/statistics.js'
 import type { TokenArray, TokenFile } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
@@ -215,9 +215,10 @@ async function keepTokens(bytes: number, tokens: AsyncIterable<TokenArray>): Pro
   if (bytes <= maxBytesInMemory) return inMemory(tokens)
   const folder = textCacheFolder(process.env)
   await mkdir(folder, { recursive: true })
-  const writer = await TokenWriter.open(join(folder, `${randomUUID()}.tokens`))
+  const path = join(folder, `${randomUUID()}.tokens`)
+  const writer = await TokenWriter.open(path)
   try {
-    return await writer.write(tokens)
+    return { ...keptOpen(path), ...(await writer.write(tokens)) }
   } finally {
     await writer.close()
   }

@@ -1,11 +1,12 @@
 // Reads and tokenizes a large text just once per machine. The tokens stay in a file beside the runs, which
 // all peers read, and another run on the same text can start at once.
 
+import { randomUUID } from 'node:crypto'
 import { readdir, readFile, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import { contentName, nameOfFile } from '../../base/node/content-name.js'
 import { closeToOthers } from '../../base/node/owner-only.js'
-import { TokenWriter } from '../../base/node/token-file.js'
+import { keptOpen, TokenWriter } from '../../base/node/token-file.js'
 import { moveFile } from '../../base/node/write-aside.js'
 import { bytesOfToken, hasWideTokens } from '../../base/tokens.js'
 import { type Corpus, readCorpus } from '../../data/corpus/corpus.js'
@@ -71,11 +72,16 @@ export async function cachedText(
   try {
     const known = await noted(note, folder, options)
     if (known !== null) return known
-    await removeOld(folder)
+    await removeOld(folder, note)
     return await make(source, options, listener, { note, folder })
+  } catch (error) {
+    const { code, path } = error as NodeJS.ErrnoException
+    if (code !== 'ENOENT' || !path?.startsWith(note)) throw error
   } finally {
     await release()
   }
+  // The folder was deleted while the tokens were made.
+  return cachedText(source, options, listener, folder)
 }
 
 function keyOf(
@@ -111,7 +117,7 @@ async function noted(note: string, folder: string, { tokenizer }: TextOptions): 
     if (size !== (known.trainTokens + known.heldOutTokens) * bytesOfToken(known.isWide === true)) return null
     const now = new Date()
     await Promise.all([note, path].map((used) => utimes(used, now, now)))
-    return keptIn(path, known, tokenizer)
+    return keptIn(keptOpen(path), known, tokenizer)
   } catch {
     // Whatever the problem is, the tokens are made again.
     return null
@@ -119,13 +125,13 @@ async function noted(note: string, folder: string, { tokenizer }: TextOptions): 
 }
 
 const keptIn = (
-  path: string,
+  file: ReturnType<typeof keptOpen>,
   { content, look, trainTokens, heldOutTokens, isWide = false, isOfAnswers, heldOutBy }: Noted,
   { vocabulary }: Tokenizer,
 ) => ({
   tokens: {
-    train: { path, begin: 0, length: trainTokens, ...(isWide && { isWide }) },
-    heldOut: { path, begin: trainTokens, length: heldOutTokens, ...(isWide && { isWide }) },
+    train: { ...file, begin: 0, length: trainTokens, ...(isWide && { isWide }) },
+    heldOut: { ...file, begin: trainTokens, length: heldOutTokens, ...(isWide && { isWide }) },
     vocabulary,
     ...(isOfAnswers && { masksPrompts: isOfAnswers }),
     ...(heldOutBy && { heldOutBy }),
@@ -141,7 +147,8 @@ async function make(
   { note, folder }: { readonly note: string; readonly folder: string },
 ): Promise<CachedText> {
   const corpus: Corpus = await readCorpus(source, data, listener)
-  const unfinished = `${note}.part`
+  // If the folder is deleted, its lock goes too, and another peer may begin the same work.
+  const unfinished = `${note}.${randomUUID()}.part`
   try {
     const writer = await TokenWriter.open(unfinished)
     let split: Awaited<ReturnType<typeof splitInto<Awaited<ReturnType<TokenWriter['write']>>>>>
@@ -171,19 +178,19 @@ async function make(
       heldOutBy: split.heldOutBy,
     }
     await writeFileAtomically(note, [new TextEncoder().encode(JSON.stringify(known))])
-    return keptIn(path, known, tokenizer)
+    return keptIn(keptOpen(path), known, tokenizer)
   } finally {
     await rm(unfinished, { force: true })
   }
 }
 
-/** Peers that have a removed file open can still read it. */
-async function removeOld(folder: string): Promise<void> {
+/** Also removes what an interrupted attempt at this note has left. Peers that have a removed file open can still read it. */
+async function removeOld(folder: string, note: string): Promise<void> {
   const since = Date.now() - keptMs
   for (const name of await readdir(folder)) {
     if (!/^[0-9a-f]{32,}\.(json|tokens)/.test(name)) continue
     const path = join(folder, name)
     const { mtimeMs } = await stat(path).catch(() => ({ mtimeMs: Number.POSITIVE_INFINITY }))
-    if (mtimeMs < since) await rm(path, { force: true })
+    if (mtimeMs < since || (path.startsWith(note) && name.endsWith('.part'))) await rm(path, { force: true })
   }
 }

@@ -7,7 +7,7 @@ import { nameOfChunks } from '../../base/content.js'
 import { type Hash, hash, type PeerId } from '../../base/ids.js'
 import { chunkHashesInSlices, isContentAt } from '../../base/node/content-name.js'
 import { sha256 } from '../../base/node/sha256.js'
-import { openTokens } from '../../base/node/token-file.js'
+import { keptOpen, openTokens } from '../../base/node/token-file.js'
 import { bytesOfToken, isArray, type TokenArray, type Tokens, tokensIn } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import { maxBytesInMemory } from '../../data/corpus/text-builder.js'
@@ -81,9 +81,10 @@ export async function corpusFileFromMembers(wanted: CorpusFetch): Promise<TokenS
   } finally {
     await release()
   }
+  const file = keptOpen(path)
   return {
-    train: { path, begin: 0, length: trainTokens, isWide },
-    heldOut: { path, begin: trainTokens, length: heldOutTokens, isWide },
+    train: { ...file, begin: 0, length: trainTokens, isWide },
+    heldOut: { ...file, begin: trainTokens, length: heldOutTokens, isWide },
     vocabulary,
   }
 }

@@ -1,7 +1,8 @@
 // A large text is tokenized once per machine, and all peers read the result.
 
 import assert from 'node:assert/strict'
-import { appendFile, readdir, readFile, writeFile } from 'node:fs/promises'
+import { rmSync } from 'node:fs'
+import { appendFile, readdir, readFile, rm, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { hash, peerId } from '../../../src/base/ids.js'
 import { openSplit, openTokens } from '../../../src/base/node/token-file.js'
@@ -83,6 +84,39 @@ describe('A large text', () => {
           .content
       }
       assert.notEqual(await contentFor('colour'), await contentFor('size'))
+    }))
+
+  const small = Array.from({ length: 200 }, (_, i) => line(i)).join('')
+  async function tokensIn(folder: string, listener = silentListener) {
+    const data = { corpus: join(folder, 'a.txt'), heldOut: 0 }
+    const options = { data, tokenizer: byteTokenizer, heldOut: 0, shards: 1, context: 16 }
+    const source = await corpusSource(data, silentListener)
+    return (await cachedText(source, options, listener, join(folder, '.texts'))).tokens.train
+  }
+  const textOf = (tokens: Awaited<ReturnType<typeof tokensIn>>) =>
+    byteTokenizer.decode(openTokens(tokens).subarray(0, tokens.length))
+
+  it('is read again after an edit that keeps its size and its time', () =>
+    withFolder(async (folder) => {
+      for (const content of [small, small.replace('Goose 7', '*******')]) {
+        await writeFile(join(folder, 'a.txt'), content)
+        await utimes(join(folder, 'a.txt'), 1e9, 1e9)
+        assert.equal(textOf(await tokensIn(folder)), content)
+      }
+    }))
+
+  it('outlasts the deletion of its cache, while it is made and afterwards', () =>
+    withFolder(async (folder) => {
+      await writeFile(join(folder, 'a.txt'), small)
+      let calls = 0
+      const tokenizing = () => calls++ === 0 && rmSync(join(folder, '.texts'), { recursive: true })
+      const [made, found] = [
+        await tokensIn(folder, { ...silentListener, tokenizing }),
+        await tokensIn(folder),
+      ]
+      await rm(join(folder, '.texts'), { recursive: true })
+      assert.ok(calls > 1)
+      for (const tokens of [made, found]) assert.equal(textOf(structuredClone(tokens)), small)
     }))
 
   it('is sent to members piece by piece, and they store it in a file as well', () =>
