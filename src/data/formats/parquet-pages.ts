@@ -2,7 +2,6 @@
 import { type ColumnChunk, type DecodedArray, readOffsetIndex } from 'hyparquet'
 import { parquetHeader, readPage } from 'hyparquet/src/column.js'
 import { convert } from 'hyparquet/src/convert.js'
-import type { ColumnDecoder } from 'hyparquet/src/types.js'
 import { sum } from '../../base/statistics.js'
 import type { DataFile } from '../corpus/data-file.js'
 
@@ -38,7 +37,7 @@ export class ColumnPages {
     private readonly read: DataFile['read'],
     private readonly chunk: ColumnChunk,
     private readonly rows: number,
-    readonly decoder: ColumnDecoder,
+    readonly decoder: Parameters<typeof readPage>[2],
   ) {
     const { dictionary_page_offset, data_page_offset, total_compressed_size, encoding_stats } =
       chunk.meta_data!
@@ -70,7 +69,7 @@ export class ColumnPages {
       const kept = values.slice(first - row)
       if (!(page.endRow <= from)) await this.#decode(page, kept)
       // The last list of a page without a count may go on in the next one.
-      const open = Number.isNaN(page.endRow) && page.end < this.#end ? 1 : 0
+      const open = first + kept.length !== page.endRow && page.end < this.#end ? 1 : 0
       this.#decoded = { values: kept, row: first, endRow: first + kept.length - open, page: index + 1 }
     }
     return this.#decoded.values.slice(from - this.#decoded.row, to - this.#decoded.row)
@@ -107,9 +106,11 @@ export class ColumnPages {
     }
     for (let start = pages.at(-1)?.end ?? this.#start; pages.length <= index && start < this.#end; ) {
       const { end, type, data_page_header: v1, data_page_header_v2: v2 } = await this.#header(start)
-      const rows = v2?.num_rows ?? (Number(column!.num_values) === this.rows ? v1?.num_values : undefined)
-      if (type !== 'DICTIONARY_PAGE')
-        pages.push({ start, end, endRow: (pages.at(-1)?.endRow ?? 0) + (rows ?? Number.NaN) })
+      const values = (v1 ?? v2)?.num_values
+      // pyarrow 10 gives the values of lists as their rows, which shows on the first page.
+      const counted = pages.length > 0 || v2?.num_rows !== values ? v2?.num_rows : undefined
+      const rows = (Number(column!.num_values) === this.rows ? values : counted) ?? Number.NaN
+      if (type !== 'DICTIONARY_PAGE') pages.push({ start, end, endRow: (pages.at(-1)?.endRow ?? 0) + rows })
       start = end
     }
     return pages[index]
@@ -130,10 +131,13 @@ export class ColumnPages {
 
   /** Fetches the next header together with a page, to save a request. */
   async #bytes(start: number, end: number, ahead = headerBytes): Promise<Uint8Array> {
-    if (start < this.#fetched.start || end > this.#fetched.start + this.#fetched.bytes.length) {
+    if (!(this.#start <= start && start < end && end <= this.#end)) throw new Error('a page is out of place')
+    const { start: before, bytes } = this.#fetched
+    if (start < before || end > before + bytes.length) {
       const isWhole = this.#end - this.#start <= smallBytes || sum(this.#counts) === 1
       const [from, to] = isWhole ? [this.#start, this.#end] : [start, Math.min(this.#end, end + ahead)]
-      this.#fetched = { start: from, bytes: await this.read(from, to) }
+      const known = bytes.subarray(from < before ? bytes.length : from - before)
+      this.#fetched = { start: from, bytes: Buffer.concat([known, await this.read(from + known.length, to)]) }
     }
     return this.#fetched.bytes.subarray(start - this.#fetched.start, end - this.#fetched.start)
   }

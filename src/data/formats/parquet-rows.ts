@@ -1,9 +1,14 @@
 // Reads the rows of a part of a Parquet file. It can be entered at each page of the heaviest column that is read.
-import { type ColumnChunk, type FileMetaData, parquetMetadataAsync, parquetSchema } from 'hyparquet'
+import {
+  type ColumnChunk,
+  type FileMetaData,
+  type ParquetRow,
+  parquetMetadataAsync,
+  parquetSchema,
+} from 'hyparquet'
 import { assembleNested } from 'hyparquet/src/assemble.js'
 import { DEFAULT_PARSERS } from 'hyparquet/src/convert.js'
 import { getTreePath } from 'hyparquet/src/schema.js'
-import type { ParquetRow } from 'hyparquet/src/types.js'
 import { compressors } from 'hyparquet-compressors'
 import { sum } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'

@@ -27,7 +27,7 @@ function writerFor({
   return kind === 'DATE' || type?.type === 'DATE' ? exactDay : undefined
 }
 
-/** Finishes a value that was decoded with `exactDecoding`. */
+/** Finishes a value that was read with `exactDecoding`. */
 export function exactValue(value: unknown, node: SchemaTree): unknown {
   const { element, children } = node
   if (value === null || value === undefined) return null
