@@ -139,16 +139,19 @@ describe('A run on a streamed dataset', () => {
   })
 
   it('supplies tokens to a worker that reaches the hub but not its download servers', async () => {
-    const swarm = tinySwarm({ ...endless, data: onHub }, ['anser', 'branta'])
+    const swarm = tinySwarm({ ...endless, data: onHub, startPeers: 1 }, ['anser', 'branta'])
     const anser = nest.start({ name: 'anser', founder: true, swarm, corpus: null, ...real, slowdown: 20 })
     await anser.next('applied')
     const behindFirewall = Object.assign(new HubServer(made), { isBlocked: true })
     try {
       // The peers share this process, and a reading thread keeps the environment that it was started with.
       process.env.HF_ENDPOINT = await behindFirewall.open()
-      const branta = await joinSlowly(anser)
-      await branta.next('run-started')
-      process.env.HF_ENDPOINT = hub.endpoint
+      const onceReading: OpenTrainer = (...asked) => {
+        process.env.HF_ENDPOINT = hub.endpoint
+        return openTrainer(...asked)
+      }
+      const options = { name: 'branta', corpus: null, ...(await ticketOf(anser)), ...real }
+      const branta = nest.start(options, undefined, onceReading)
       await branta.next('warning', ({ message }) =>
         /cannot be read at the moment.*members.*download servers/.test(message),
       )
