@@ -97,6 +97,8 @@ describe('A model of the hub', () => {
         'README.md',
         'config.json',
         'model.safetensors',
+        // Once more for its link, as it is read in ranges.
+        'model.safetensors',
         'tokenizer.json',
       ])
     })
