@@ -29,6 +29,8 @@ export interface LocalCopy {
   readonly times: FileTimes
   /** How to go on with files that have changed. */
   readonly newData: string
+  /** A site lists its files anew at each start, and stores no times. */
+  readonly isSite?: boolean
 }
 
 export class ChangedFile extends Outage {}
@@ -98,7 +100,7 @@ function expectedOf(root: string, listed: ListedFile) {
 type Expected = ReturnType<typeof expectedOf>[number]
 
 /** Returns a function that looks up a file and checks it. It hashes the file again only if that has been touched. */
-function checker({ times, newData }: LocalCopy) {
+function checker({ times, newData, isSite }: LocalCopy) {
   const hashes = new Map<string, { readonly stamp?: string; readonly hash: Promise<string> }>()
   return async ({ path, digest, inside, bytes }: Expected, isHashed = true): Promise<DataFile> => {
     const unavailable = (error: UserError) => {
@@ -123,7 +125,9 @@ function checker({ times, newData }: LocalCopy) {
     if (times[resolve(path)] === file.changed) return file
     throw new ChangedFile(
       `${path} has a new modification time, and the dataset is too large to be compared in full`,
-      `if only the time has changed, delete file-times.json in the run's folder and resume the run; otherwise ${newData}`,
+      isSite
+        ? newData
+        : `if only the time has changed, delete file-times.json in the run's folder and resume the run; otherwise ${newData}`,
     )
   }
 }

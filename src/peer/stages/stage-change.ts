@@ -83,7 +83,7 @@ async function moveNextIn(folder: string): Promise<void> {
     await markFinished(own.checkpoints, version)
     // A member may have trained on without the founder.
     const abandoned = (await listVersions(own.checkpoints)).filter((one) => one.version > version)
-    const ofData = [own.corpus, own.fileList, own.validationSet]
+    const ofData = [own.corpus, own.fileList, own.fileTimes, own.validationSet]
     const hasOtherData = next.data.content !== genesis.data.content
     putAway(folder, genesis, [
       ...peersIn(folder).flatMap(stateOf),
@@ -98,7 +98,8 @@ async function moveNextIn(folder: string): Promise<void> {
   const ofPeers = namesIn(join(gathered.root, 'peers')).flatMap((name) =>
     stateOf(peerPaths(gathered.root, name)),
   )
-  move(within(gathered.root, [...ofPeers, gathered.fileList, gathered.validationSet]), gathered.root, folder)
+  const ofStream = [gathered.fileList, gathered.fileTimes, gathered.validationSet]
+  move(within(gathered.root, [...ofPeers, ...ofStream]), gathered.root, folder)
   await saveGenesis(own.genesis, next)
   rmSync(gathered.root, { recursive: true, force: true })
 }

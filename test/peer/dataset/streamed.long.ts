@@ -1,7 +1,7 @@
 // Real peers on a streamed dataset: from the hub through an outage, from members, with a damaged file, and
 // on conversations and archives.
 import assert from 'node:assert/strict'
-import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { cp, mkdir, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
@@ -283,6 +283,40 @@ describe('A run on a streamed dataset', () => {
       assert.ok(position > 0 && again.size > 0 && !again.has(`${shard}-0`), [...again.keys()].join())
       for (const [block, text] of again) assert.equal(served.get(block) ?? text, text)
     })
+
+  it('waits for a file that is missing when it resumes, and goes on once that is back', async () => {
+    const swarm = tinySwarm({ ...endless, data: { shards: 1, tokens: 20_000, heldOut: 0 }, localSteps: 50 })
+    const options = { name: 'anser', founder: true, swarm, corpus: await localFolder(false), ...real }
+    await nest.start({ ...options, stopAfter: 1 }).ended
+    await rm(peerPaths(nest.folder('anser'), 'anser').blocks, { recursive: true })
+    await rm(join(options.corpus, '4.json.gz'))
+    const resumed = nest.start({ ...options, resume: true })
+    await resumed.next('warning', ({ message }) => /4\.json\.gz is missing.*put it back/.test(message))
+    await localFolder(false)
+    await resumed.next('warning', ({ message }) => /can be read again/.test(message))
+    assert.doesNotMatch(warnings(resumed).join(), /goes on without/)
+  })
+
+  it('refuses a changed copy when a member joins, and does without it when one resumes', async () => {
+    const swarm = tinySwarm({ ...endless, data: { shards: 2, tokens: 20_000 } }, ['anser', 'branta'])
+    const [corpus, copy] = [await localFolder(false), nest.folder('copy')]
+    await cp(corpus, copy, { recursive: true })
+    const anser = nest.start({ name: 'anser', founder: true, swarm, corpus, ...real, slowdown: 20 })
+    const options = { name: 'branta', corpus: copy, ...(await ticketOf(anser)), ...real }
+    const branta = nest.start(options)
+    await branta.next('contributed')
+    await branta.stop()
+    await rm(peerPaths(nest.folder('branta'), 'branta').blocks, { recursive: true })
+    await truncate(join(copy, '4.json.gz'), 99)
+    const message = /4\.json\.gz differs/
+    await assert.rejects(nest.start({ ...options, name: 'cygnus' }).ended, {
+      message,
+      remedy: /leave out --corpus/,
+    })
+    const resumed = nest.start({ ...options, resume: true })
+    await resumed.next('contributed')
+    assert.match(warnings(resumed).join('\n'), /4\.json\.gz differs.*from members/s)
+  })
 
   it('skips a truncated file with a warning, and refuses its repair and another dataset', async () => {
     const swarm = tinySwarm({ ...endless, data: { shards: 1, tokens: 20_000, heldOut: 0 }, localSteps: 50 })

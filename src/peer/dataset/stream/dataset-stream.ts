@@ -14,6 +14,7 @@ import type { Mesh } from '../../../protocol/ports/mesh.js'
 import { canonicalJson } from '../../../protocol/swarmfile/canonical-json.js'
 import { type DataManifest, type Genesis, originsOf } from '../../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../../protocol/swarmfile/private.js'
+import { stageOf } from '../../../protocol/swarmfile/stages.js'
 import { encodeBlock } from '../../../protocol/wire/block.js'
 import { predictionsOf } from '../../../training/model/config.js'
 import type { Reporter } from '../../reporter.js'
@@ -64,7 +65,12 @@ export class DatasetStream {
 
   /** @param files null if this peer has none */
   constructor(
-    private readonly files: (Pick<ReaderThreads, 'read' | 'close'> & { start(): unknown }) | null,
+    private readonly files:
+      | (Pick<ReaderThreads, 'read' | 'close'> & {
+          start(): unknown
+          readonly setup?: { readonly times: object }
+        })
+      | null,
     private readonly manifest: StreamManifest,
     readonly fileList: Uint8Array,
   ) {
@@ -88,11 +94,12 @@ export class DatasetStream {
     const { content, stream, packing } = this.manifest
     const { run } = genesis
     this.feed.useFor((packing?.context ?? predictionsOf(run.model)) * run.inner.batch, originsOf(genesis))
-    const dataset = contentName(
-      new TextEncoder().encode(canonicalJson({ content, stream, packing, readerStamp })),
-    ).slice(0, 16)
+    const keyOf = (facts: object) => contentName(new TextEncoder().encode(canonicalJson(facts))).slice(0, 16)
+    const listed = keyOf({ content, stream, packing, readerStamp })
+    // The list of a large dataset does not show every edit. After one, a run begins a stage, and a site just goes on.
+    const dataset = keyOf({ listed, edition: isPrivate(run) ? this.files?.setup?.times : stageOf(genesis) })
     this.#local = cachedBlocks(paths.blocks, this.#own.read, { ...formatOf(this.manifest), dataset })
-    const own = isPrivate(run) ? await ownCursors(paths.cursors, dataset) : null
+    const own = isPrivate(run) ? await ownCursors(paths.cursors, listed) : null
     if (own !== null) this.feed.restore(own.known)
     // A round and the reading ahead often wait for the same block.
     const shared = keptInMemory(this.#supply, 2)

@@ -24,7 +24,7 @@ export class ReaderThreads {
   #isClosed = false
 
   constructor(
-    private readonly setup: ReaderSetup,
+    readonly setup: ReaderSetup,
     private readonly warn: (message: string) => void,
   ) {}
 

@@ -34,13 +34,14 @@ async function openReader({ data, fileList, places, times, format }: ReaderSetup
   const tokenizer = await openRunTokenizer(data)
   const reading = { column: data.column ?? usualColumn, template: data.template }
   const documents = documentReader(data, tokenizer)
-  const newData = isPrivate({ data })
+  const isSite = isPrivate({ data })
+  const newData = isSite
     ? 'stop this peer and resume it, to go on with the files as they are then'
     : 'let the founder stop the run and go on with the new data: skein up --resume --out RUN-FOLDER --new-data'
   const sources = list.sources.map((source, i) => {
     const open =
       source.address === undefined
-        ? localFiles(places[i], { times, newData })
+        ? localFiles(places[i], { times, newData, isSite })
         : hubFiles(source.address, data)
     return {
       share: source.share,
