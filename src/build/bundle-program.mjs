@@ -32,6 +32,7 @@ const programs = [
   'src/network/reach/webrtc-port-worker.ts',
   'src/peer/checkpoints/initial-model-worker.ts',
   'src/peer/dataset/stream/reader-worker.ts',
+  'src/peer/dataset/stream/tokenizer-worker.ts',
   'src/peer/state/outer-worker.ts',
   'src/lab/simulator/storms/storm-thread.ts',
 ]

@@ -27,6 +27,10 @@ export class Outage extends UserError {
 /** The hub says that it does not have a revision, or a file at a commit. */
 export class NotOnHub extends Outage {}
 
+/** Whether an error is the fault of a file's content, and so recurs on every machine. */
+export const isDamage = (error: unknown): error is UserError =>
+  error instanceof UserError && !(error instanceof Outage)
+
 /** The entry for a file that is skipped. It leaves the path out of the reason, so that equal reasons are listed together. */
 export const skippedFor = ({ message, remedy }: UserError, path: string, bytes?: number): LeftOut => ({
   path,

@@ -1,7 +1,6 @@
 // Turns a conversation into documents for a certain model, and accounts for all that is not learned.
 
 import { memoized } from '../../base/memoized.js'
-import { sum } from '../../base/statistics.js'
 import type { CorpusStats } from '../corpus/stats.js'
 import { type DocumentPart, markedDocument } from '../formats/document.js'
 import { exampleHash } from '../splits/example-hash.js'
@@ -71,14 +70,7 @@ function documentsToLearn(
     calls?.map((call) => call.function),
   ])
   const hash = exampleHash(JSON.stringify(said))
-  const all = sum(given.messages.map(({ content }) => Buffer.byteLength(content) + 1))
-  return texts.map((bytes, i) => ({
-    starts: true,
-    bytes,
-    isMarked: true,
-    hash,
-    fileBytes: i === texts.length - 1 ? all : 0,
-  }))
+  return texts.map((bytes) => ({ starts: true, bytes, isMarked: true, hash }))
 }
 
 /** Finds a special token in the messages. In an answer, the template's ending counts too, as it stops generation. */

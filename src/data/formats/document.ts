@@ -13,8 +13,6 @@ export interface DocumentPart {
   readonly quotesEnd?: boolean
   /** For a conversation: the `exampleHash` of its messages, which is the same for every chat template. */
   readonly hash?: number
-  /** For a conversation: about how many bytes of its file lie between this document and the next. */
-  readonly fileBytes?: number
 }
 export type DocumentStream = AsyncGenerator<DocumentPart, void, undefined>
 

@@ -5,15 +5,14 @@
 
 import * as z from 'zod'
 import type { DataFile } from '../corpus/data-file.js'
-import { Outage } from '../data-error.js'
 
 const positive = z.number().positive()
 
 /**
- * How a file can be divided: at any byte, between `rows` of Parquet, only by reading it from its `start`, or not at
- * all. `compressed` is like `start`, but its places count decompressed bytes.
+ * How a file is entered: near any of its `bytes`, only from its `start`, or as a `whole`. `compressed` is like `start`,
+ * but its places count decompressed bytes. One that is `unpacked` is read through once, into a cache.
  */
-const accessSchema = z.enum(['bytes', 'rows', 'start', 'compressed', 'whole'])
+const accessSchema = z.enum(['bytes', 'start', 'compressed', 'whole', 'unpacked'])
 export type Access = z.infer<typeof accessSchema>
 
 const fileSchema = z.strictObject({
@@ -21,6 +20,8 @@ const fileSchema = z.strictObject({
   path: z.string().refine((path) => !path.split(/[/\\]/).includes('..')),
   bytes: z.int().nonnegative(),
   access: accessSchema,
+  /** The bytes of its documents, if it is unpacked. */
+  length: z.int().nonnegative().optional(),
   /** Set if only this file of an archive is meant, or this sheet of a workbook. */
   member: z.string().optional(),
   sheet: z.string().optional(),
@@ -39,8 +40,10 @@ const sourceSchema = z.strictObject({
   ids: z.string().optional(),
   /** The factor by which its compressed files grow. */
   growth: positive,
-  /** How many of its first sections are held out for validation. */
-  heldOut: z.int().nonnegative(),
+  /** The longest way that was seen between two places at which a file can be entered. */
+  grain: positive,
+  /** The hashes of the pieces that are held out. No source of the run is trained on them. */
+  heldOut: z.array(z.number()),
   files: z.array(fileSchema).min(1),
 })
 
@@ -55,13 +58,6 @@ export type ListedSource = z.infer<typeof sourceSchema>
 export type FileList = z.infer<typeof fileListSchema>
 
 export type OpenFile = (file: ListedFile) => Promise<DataFile>
-
-/** A file with the index that the founder saw, or without one that has come since. @throws Outage */
-export function withListedIndex(file: DataFile, { indexBytes }: ListedFile): DataFile {
-  if (indexBytes === undefined) return { ...file, index: undefined }
-  if (file.index?.bytes === indexBytes) return file
-  throw new Outage(`the index of ${file.name} is missing or has changed`, 'put its .idx file back')
-}
 
 /** Enough for several million files. */
 export const maxFileListBytes = 2 ** 28

@@ -1,83 +1,86 @@
-// Cuts the files of a source into sections, and deals them out to the shards in random order.
+// Cuts the files of a source into sections, and deals them out to the shards.
 //
-// Any beginning of a shard is a fair sample of the source. For that, each section gets a random time between 0 and 1,
-// such that by the time t about the share t of every file has been read. Neighbouring sections of a file go to
-// different shards.
+// Any beginning of a shard is an even sample of the source, even if that is sorted. For that, the source is divided into
+// lanes of equal length, which a shard reads in turns. Neighbouring sections go to different shards. Within a lane they
+// come in random order, but in the same one for all lanes, so that the places that are read lie equally far apart.
 //
 // A compressed file can only be read from its start, so all that precedes a section is decompressed again. Its sections
 // therefore come in order and grow geometrically, which keeps this extra work in proportion to the reading.
 
-import { hash32, permute, stream, uniform } from '../../base/random.js'
+import { hash32, stream, uniform } from '../../base/random.js'
 import { sum } from '../../base/statistics.js'
 import type { FileList, ListedFile, ListedSource } from './file-list.js'
 
-/** The documents that begin in a range of a file's bytes. */
+/** The documents that begin in a range of a file's places. */
 export interface Section {
   readonly file: ListedFile
   readonly from: number
   /** Infinite for the last one, as the file may be longer than was thought. */
   readonly to: number
-  /** Set if it must not be rounded to whole row groups. */
-  readonly isExact?: boolean
 }
+
+/** A prime, so that the lanes of equally long files begin at different places within them. */
+export const lanes = 23
 
 /** A large source has about this many sections, apart from those of small files. */
 const usualSections = 2 ** 15
-const sectionBytes = { usual: 2 ** 16, least: 2 ** 10, firstInOrder: 2 ** 20, ofRows: 2 ** 24 }
-/** A small source gets shorter sections than usual, to have this many for each shard. The hub limits requests. */
-const sectionsPerShard = { local: 256, hub: 32 }
+/** On the hub, each section takes a request. */
+const sectionBytes = { local: 2 ** 16, hub: 2 ** 24, firstInOrder: 2 ** 20 }
+/** A small source gets shorter sections than usual, to have this many in each lane of a shard. */
+const sectionsPerLane = { local: 8, hub: 2 }
+/** The most times its own length that precedes a section which is read from the file's start. */
+const mostSkipped = 8
 
-/** How many times its own length may precede a section that is read from the file's start. On the hub, that is downloaded. */
-const mostSkipped = { local: 8, hub: 3 }
+/** The length of a file in places, which is an estimate if it is compressed. */
+export const lengthOf = ({ bytes, access, length }: ListedFile, { growth }: Pick<ListedSource, 'growth'>) =>
+  length ?? (access === 'compressed' ? Math.ceil(bytes * growth) : bytes)
 
-/** The estimated length of a file, in the bytes that its sections count. */
-export const lengthOf = ({ bytes, access }: ListedFile, { growth }: Pick<ListedSource, 'growth'>): number =>
-  access === 'compressed' ? Math.ceil(bytes * growth) : bytes
+export const isReadInOrder = ({ access }: ListedFile): boolean => access !== 'bytes' && access !== 'unpacked'
 
-type Source = Pick<ListedSource, 'files' | 'growth' | 'address'>
+type Source = Pick<ListedSource, 'files' | 'growth' | 'address' | 'grain'>
 
-/**
- * All sections of a source in the order of their times, each with its shard.
- *
- * @param firstBytes the longest first section of a file that is read from its start
- */
-export function sectionsOf(
-  source: Source,
-  { seed, shards }: Omit<FileList, 'sources'>,
-  firstBytes = sectionBytes.firstInOrder,
-): (Section & { shard: number })[] {
-  const place = source.address === undefined ? 'local' : 'hub'
+/** For each shard and lane, the sections in the order in which they are read. */
+export function sectionsOf(source: Source, { seed, shards }: Omit<FileList, 'sources'>): Section[][][] {
   const total = sum(source.files.map((file) => lengthOf(file, source)))
-  const small = Math.max(sectionBytes.least, total / shards / sectionsPerShard[place])
-  const unit = Math.max(total / usualSections, Math.min(sectionBytes.usual, small))
-  // With few files, a fair sample needs finer sections.
-  const skipped = Math.max(1, Math.min(512 / source.files.length, mostSkipped[place]))
-  const bySize = source.files.toSorted((a, b) => b.bytes - a.bytes)
-  const timed = bySize.flatMap((file, rank) => {
-    const length = Math.max(1, lengthOf(file, source))
-    const isInOrder = file.access !== 'bytes' && file.access !== 'rows'
-    const starts = isInOrder
-      ? growingStarts(file, length, Math.min(unit, firstBytes), skipped)
-      : equalStarts(file, unit)
-    const key = hash32(seed, stream.sections, rank)
-    return starts.map((start, turn) => {
-      const index = isInOrder ? turn : permute(turn, starts.length, key)
-      const time = (start + uniform(key, turn) * ((starts[turn + 1] ?? length) - start)) / length
-      const to = starts[index + 1] ?? Number.POSITIVE_INFINITY
-      return { file, from: starts[index], to, shard: (rank + turn) % shards, time }
-    })
-  })
-  return timed.sort((a, b) => a.time - b.time)
+  const place = source.address === undefined ? 'local' : 'hub'
+  const short = total / shards / lanes / sectionsPerLane[place]
+  const unit = Math.max(source.grain, total / usualSections, Math.min(sectionBytes[place], short))
+  // With few files, a shard needs later sections of them at once, so the earlier ones have to be short.
+  const { length: files } = source.files
+  const first = Math.min(unit, sectionBytes.firstInOrder * Math.max(1, files / shards / 2))
+  const skipped = Math.max(1, Math.min(256 / files, mostSkipped))
+  const cells = Math.max(1, Math.floor(Math.max(files, total / unit) / shards / lanes))
+
+  const timed = Array.from({ length: shards }, () =>
+    Array.from({ length: lanes }, (): (Section & { time: number })[] => []),
+  )
+  let [offset, rank] = [0, 0]
+  for (const file of source.files) {
+    const length = lengthOf(file, source)
+    const isInOrder = isReadInOrder(file)
+    const starts = isInOrder ? growingStarts(file, length, first, skipped) : equalStarts(length, unit)
+    for (const [turn, from] of starts.entries()) {
+      const end = starts[turn + 1] ?? length
+      const inLanes = (lanes * (offset + (isInOrder ? length : from + end) / 2)) / (total + 1)
+      const own = isInOrder ? rank : rank + turn
+      // The second term keeps a shard from always getting the same part of equally long files.
+      const shard = (rank + turn + Math.floor(own / shards) + hash32(seed, stream.sections)) % shards
+      const chance = uniform(seed, stream.sections, shard, Math.floor((inLanes % 1) * cells))
+      const time = isInOrder ? (from + chance * (end - from)) / Math.max(1, length) : chance
+      const to = starts[turn + 1] ?? Number.POSITIVE_INFINITY
+      timed[shard][Math.floor(inLanes)].push({ file, from, to, time })
+    }
+    rank += isInOrder ? 1 : starts.length
+    offset += length
+  }
+  return timed.map((shard) => shard.map((lane) => lane.sort((a, b) => a.time - b.time)))
 }
 
-function equalStarts({ bytes, access }: ListedFile, unit: number): number[] {
-  // Each section of a Parquet file has to read the footer and whole row groups.
-  const each = access === 'rows' ? Math.max(unit, Math.min(bytes / 16, sectionBytes.ofRows)) : unit
-  const count = Math.max(1, Math.round(bytes / each))
-  return Array.from({ length: count }, (_, i) => Math.floor((i * bytes) / count))
+function equalStarts(length: number, unit: number): number[] {
+  const count = Math.max(1, Math.round(length / unit))
+  return Array.from({ length: count }, (_, i) => Math.floor((i * length) / count))
 }
 
-/** @param skipped how many times its own length may precede a section */
 function growingStarts({ access }: ListedFile, length: number, first: number, skipped: number): number[] {
   const starts = [0]
   while (access !== 'whole') {
@@ -87,11 +90,4 @@ function growingStarts({ access }: ListedFile, length: number, first: number, sk
     starts.push(next)
   }
   return starts
-}
-
-/** The sections that each shard trains on, in order. */
-export function sectionsByShard(source: ListedSource, list: FileList): readonly (readonly Section[])[] {
-  const shards = Array.from({ length: list.shards }, (): Section[] => [])
-  for (const section of sectionsOf(source, list).slice(source.heldOut)) shards[section.shard].push(section)
-  return shards
 }

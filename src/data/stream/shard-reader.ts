@@ -1,129 +1,124 @@
-// Reads the blocks of a shard. Each source fills its share of a block, with passages from several sections in turn.
+// Reads the blocks of a shard. Each source fills its share of a block, with equally much text from each of its lanes.
 //
 // A source that has come to the end of the shard's sections goes on with those of the next shard. So a small source is
 // read in full even if only some shards have a worker.
 
 import { bytesOfToken, type TokenArray, tokensIn } from '../../base/tokens.js'
-import { UserError } from '../../base/user-error.js'
+import type { UserError } from '../../base/user-error.js'
 import { RowFilling } from '../../protocol/inner/streamed-rows.js'
 import type { Block, Cursor, Filling } from '../../protocol/inner/token-stream.js'
 import type { BlockFormat } from '../../protocol/wire/block.js'
-import { dataError, Outage } from '../data-error.js'
+import { dataError, isDamage } from '../data-error.js'
 import type { Passage, Passages } from './passages.js'
-import type { Section } from './sections.js'
-
-/** The number of sections that take turns, and so the number of files that a block mixes. */
-const openSections = 16
+import { lanes, type Section } from './sections.js'
+import { bytesIn } from './windows.js'
 
 export interface StreamedSource {
   readonly share: number
-  /** For each shard. */
-  readonly sections: readonly (readonly Section[])[]
+  /** For each shard and lane. */
+  readonly sections: readonly (readonly (readonly Section[])[])[]
   readonly passagesOf: (section: Section) => Passages
+  readonly tokenize: (passage: Passage) => Promise<TokenArray>
   /** Called if the rest of a section is skipped. */
   readonly onDamage: (section: Section, error: UserError) => void
 }
 
-/** A section that is being read. It fetches its next passage while the others have their turns. */
-class OpenSection {
-  readonly #passages: Passages
-  #next: Promise<Passage | null>
-  /** The tokens of the next passage, once they were needed. */
-  #tokens: TokenArray | undefined
+/** A section of a lane, and the number of its passages that have been read. */
+type LanePlace = readonly [section: number, passages: number]
 
-  /** @param passage the number of passages that have been read already */
+interface Turn {
+  readonly tokens: TokenArray
+  readonly bytes: number
+  readonly after: LanePlace
+}
+
+/** Reads the sections of a lane in order. It prepares its next passage while the others have their turns. */
+class Lane {
+  readonly #turns: AsyncGenerator<Turn, void>
+  #next: Promise<IteratorResult<Turn, void>>
+
+  /** @param lead the bytes by which it is ahead of the lane that is furthest behind */
   constructor(
     private readonly source: StreamedSource,
-    private readonly section: Section,
-    readonly index: number,
-    public passage = 0,
+    private readonly sections: readonly Section[],
+    public place: LanePlace,
+    public lead: number,
   ) {
-    this.#passages = source.passagesOf(section)
-    this.#next = this.#after(passage)
+    this.#turns = this.#turnsFrom(place)
+    this.#next = this.#prepared()
   }
 
-  /** The tokens of the next passage; undefined at the end. */
-  async tokens(): Promise<TokenArray | undefined> {
-    this.#tokens ??= (await this.#next)?.()
-    return this.#tokens
+  get hasEnded(): boolean {
+    return this.place[0] >= this.sections.length
   }
 
-  advance(): void {
-    this.passage++
-    this.#tokens = undefined
-    this.#next = this.#after(0)
+  /** Undefined at its end. */
+  async turn(): Promise<Turn | undefined> {
+    return (await this.#next).value ?? undefined
+  }
+
+  advance(turn: Turn | undefined): void {
+    this.place = turn?.after ?? [this.sections.length, 0]
+    this.lead += turn?.bytes ?? 0
+    this.#next = this.#prepared()
   }
 
   close(): void {
-    this.#passages.return().catch(() => {})
+    this.#turns.return().catch(() => {})
   }
 
-  #after(skipped: number): Promise<Passage | null> {
-    const read = async () => {
-      try {
-        let next = await this.#passages.next()
-        for (let i = 0; i < skipped && !next.done; i++) next = await this.#passages.next()
-        return next.value ?? null
-      } catch (error) {
-        if (!(error instanceof UserError) || error instanceof Outage) throw error
-        this.source.onDamage(this.section, error)
-        return null
-      }
-    }
-    const next = read()
-    // Any other error is thrown when the section has its turn.
+  #prepared(): Promise<IteratorResult<Turn, void>> {
+    const next = this.#turns.next()
+    // An error is thrown when the lane has its turn.
     next.catch(() => {})
     return next
   }
+
+  async *#turnsFrom([first, skipped]: LanePlace): AsyncGenerator<Turn, void> {
+    const { source, sections } = this
+    for (let at = first; at < sections.length; at++)
+      try {
+        let count = 0
+        for await (const passage of source.passagesOf(sections[at]))
+          if (++count > skipped || at > first)
+            yield { tokens: await source.tokenize(passage), bytes: bytesIn(passage), after: [at, count] }
+      } catch (error) {
+        if (!isDamage(error)) throw error
+        source.onDamage(sections[at], error)
+      }
+  }
 }
 
-/** Where a source stands in a shard. */
-interface SourcePosition {
-  /** How often it has come to the end of a shard's sections. */
-  readonly passes: number
-  /** The index of the next section to open. */
-  readonly unopened: number
-  /** The place in the current passage up to which it is in earlier blocks. */
-  readonly offset: number
-  /** The open sections, each with its next passage. The first has its turn. */
-  readonly open: readonly Pick<OpenSection, 'index' | 'passage'>[]
-}
-
-/** The position of each source, from the `places` of their readers. One that is missing stands at its beginning. */
-function positionsIn({ places }: Cursor, sources: number): readonly SourcePosition[] {
-  // Each destructuring takes the next numbers from this iterator.
-  const numbers = places.values()
-  return Array.from({ length: sources }, () => {
-    const [passes = 0, unopened = 0, offset = 0, count = 0] = numbers
-    const open = Array.from({ length: Math.min(count, openSections) }).flatMap(() => {
-      const [index, passage] = numbers
-      return index === undefined ? [] : { index, passage }
-    })
-    return { passes, unopened, offset, open }
-  })
-}
+/** A source's part of a cursor: its passes and its offset, and then the place and the lead of each lane. */
+const placesOfSource = 2 + 3 * lanes
+/** Lanes with the same lead take their turns this far apart, so that even the first few are spread over the source. */
+const stride = 9
 
 class SourceReader {
+  /** How often it has come to the end of a shard's sections. */
   passes: number
-  #unopened: number
+  /** The place in the current passage up to which it is in earlier blocks. */
   #offset: number
-  readonly #open: OpenSection[] = []
+  #lanes: readonly Lane[]
 
+  /** @param places those that are missing stand for the beginning */
   constructor(
     private readonly source: StreamedSource,
     private readonly shard: number,
-    { passes, unopened, offset, open }: SourcePosition,
+    [passes = 0, offset = 0, ...places]: readonly number[],
   ) {
-    ;[this.passes, this.#unopened, this.#offset] = [passes, unopened, offset]
-    for (const { index, passage } of open)
-      if (index < this.#sections.length)
-        this.#open.push(new OpenSection(source, this.#sections[index], index, passage))
+    ;[this.passes, this.#offset] = [passes, offset]
+    this.#lanes = this.#lanesAt(places)
   }
 
   /** Its position as numbers, the form in which a cursor is stored and sent. */
   get places(): readonly number[] {
-    const open = this.#open.flatMap(({ index, passage }) => [index, passage])
-    return [this.passes, this.#unopened, this.#offset, this.#open.length, ...open]
+    const least = this.#behind()?.lead ?? 0
+    const ofLanes = this.#lanes.flatMap(({ place, lead, hasEnded }) => [
+      ...place,
+      hasEnded ? 0 : lead - least,
+    ])
+    return [this.passes, this.#offset, ...ofLanes]
   }
 
   /** @throws UserError if none of the files gives any tokens */
@@ -131,42 +126,43 @@ class SourceReader {
     let passesAtLastToken = this.passes
     while (!filling.isFull) {
       if (this.passes - passesAtLastToken > this.source.sections.length) throw nothingReadable()
-      const turn = this.#turn()
-      const tokens = await turn?.tokens()
+      const lane = this.#behind()
+      const turn = await lane?.turn()
       const { taken } = filling
-      const rest = tokens === undefined ? null : filling.take(tokens, this.#offset)
+      const rest = turn === undefined ? null : filling.take(turn.tokens, this.#offset)
       if (filling.taken > taken) passesAtLastToken = this.passes
       this.#offset = rest ?? 0
-      if (rest !== null) continue
-      this.#open.shift()
-      if (turn === undefined || tokens === undefined) continue
-      turn.advance()
-      this.#open.push(turn)
+      if (rest === null) lane?.advance(turn)
+      if (lane !== undefined) continue
+      this.passes++
+      this.#lanes = this.#lanesAt([])
     }
   }
 
   close(): void {
-    for (const section of this.#open) section.close()
+    for (const lane of this.#lanes) lane.close()
   }
 
-  get #sections(): readonly Section[] {
+  #lanesAt(places: readonly number[]): Lane[] {
     const { sections } = this.source
-    return sections[(this.shard + this.passes) % sections.length]
+    const own = sections[(this.shard + this.passes) % sections.length]
+    return own.map((_, i) => {
+      const [section = 0, passages = 0, lead = 0] = places.slice(3 * i)
+      return new Lane(this.source, own[(i * stride) % lanes], [section, passages], lead)
+    })
   }
 
-  /** Opens further sections, and returns the one whose turn it is. If all have ended, it begins the next pass instead. */
-  #turn(): OpenSection | undefined {
-    for (; this.#open.length < openSections && this.#unopened < this.#sections.length; this.#unopened++)
-      this.#open.push(new OpenSection(this.source, this.#sections[this.#unopened], this.#unopened))
-    if (this.#open.length === 0) [this.passes, this.#unopened] = [this.passes + 1, 0]
-    return this.#open.at(0)
+  /** The lane whose turn it is; undefined if all have ended. */
+  #behind(): Lane | undefined {
+    const open = this.#lanes.filter(({ hasEnded }) => !hasEnded)
+    return open.reduce((a, b) => (b.lead < a!.lead ? b : a), open.at(0))
   }
 }
 
 const nothingReadable = (): Error =>
   dataError(
     "none of the files of one of the dataset's sources can be read any more",
-    'check that they are still in their place, then continue the run with --resume',
+    'repair the files that the warnings name, then go on with --resume --new-data',
   )
 
 /** Places in a passage of plain text count its tokens. */
@@ -202,7 +198,9 @@ export class ShardReader {
     const keyOf = ({ places }: Cursor) => `${shard} ${places}`
     const readers =
       this.#standing.get(keyOf(cursor)) ??
-      positionsIn(cursor, this.sources.length).map((at, i) => new SourceReader(this.sources[i], shard, at))
+      this.sources.map(
+        (source, i) => new SourceReader(source, shard, cursor.places.slice(i * placesOfSource)),
+      )
     this.#standing.delete(keyOf(cursor))
     const tokens = await this.#filled(readers).catch((error) => {
       for (const reader of readers) reader.close()

@@ -185,10 +185,10 @@ async function make(
 }
 
 /** Also removes what an interrupted attempt at this note has left. Peers that have a removed file open can still read it. */
-async function removeOld(folder: string, note: string): Promise<void> {
+export async function removeOld(folder: string, note: string): Promise<void> {
   const since = Date.now() - keptMs
   for (const name of await readdir(folder)) {
-    if (!/^[0-9a-f]{32,}\.(json|tokens)/.test(name)) continue
+    if (!/^[0-9a-f]{32,}\.(json|tokens|pieces)/.test(name)) continue
     const path = join(folder, name)
     const { mtimeMs } = await stat(path).catch(() => ({ mtimeMs: Number.POSITIVE_INFINITY }))
     if (mtimeMs < since || (path.startsWith(note) && name.endsWith('.part'))) await rm(path, { force: true })

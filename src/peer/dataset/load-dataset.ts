@@ -110,6 +110,7 @@ async function readDataset(
       sources,
       tokenizer,
       listener,
+      texts,
     )
     if (streamed !== null) return streamed
   }

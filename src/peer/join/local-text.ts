@@ -99,6 +99,7 @@ async function commonText(
   const path = corpusPath(genesis, options)
   // A member's own copy may be that of another stage.
   const mayBeOutdated = options.resume && !options.founder
+  const texts = options.checkedStage === undefined ? textsBeside(folder) : groupPaths(folder).cache
   if (isStreamed(manifest)) {
     const paths = runPaths(folder)
     let files = await storedStreamFiles(paths, manifest)
@@ -107,7 +108,8 @@ async function commonText(
       files = await fetchStreamFiles(wanted, manifest)
       await storeStreamFiles(paths, files)
     }
-    const open = (access: StreamAccess) => knownStream(run.data, access, { ...wanted, manifest }, files)
+    const open = (access: StreamAccess) =>
+      knownStream(run.data, access, { ...wanted, manifest, texts }, files)
     // A holder only passes the list of files and the validation set on to peers that join.
     if (needsNoData(options, run)) return open('members')
     const own = { corpus: path, paths, isFounder: options.founder }
@@ -132,7 +134,7 @@ async function commonText(
     const dataset = await loadDataset(run, path, listener, {
       packing: manifest.packing,
       isInUse: true,
-      texts: options.checkedStage === undefined ? textsBeside(folder) : groupPaths(folder).cache,
+      texts,
     })
     checkDataset(dataset, genesis)
     return dataset

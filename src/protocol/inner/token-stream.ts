@@ -19,7 +19,7 @@ export interface Cursor {
 export const firstCursor: Cursor = { block: 0, places: [] }
 
 /** The limit on `Cursor.places`, which allows for the largest number of sources. */
-export const maxCursorPlaces = 1_024
+export const maxCursorPlaces = 1_200
 
 export interface Block {
   readonly tokens: TokenArray

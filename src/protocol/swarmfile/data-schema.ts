@@ -172,7 +172,7 @@ export const dataSchema = z.strictObject({
   tokens: count
     .optional()
     .describe(
-      'Streams the dataset, whatever its size, and counts this many tokens as an epoch. A run that goes on beyond them reads unseen tokens for as long as there are any. By default an epoch is the whole dataset, or at most 100,000,000 tokens with `epochs: auto`.',
+      'Streams the dataset, whatever its size, and counts this many tokens as an epoch. A run that goes on beyond them reads unseen tokens for as long as there are any. By default an epoch is the whole dataset.',
     ),
   heldOut: z
     .number()

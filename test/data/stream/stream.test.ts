@@ -39,7 +39,7 @@ describe('A streamed dataset', () => {
   for (const [name, content] of Object.entries(formats))
     it(`has every document of ${name} in exactly one section`, async () => {
       const stream = await openStream(join(write({ [name]: content }), name), { shards: 2 })
-      assert.ok(stream.sources[0].sections.every(({ length }) => length > 1))
+      assert.ok(stream.sources[0].sections.every((shard) => shard.flat().length > 1))
       assert.deepEqual(namesIn(byteTokenizer.decode(await stream.allTokens())), names)
     })
 
@@ -47,14 +47,14 @@ describe('A streamed dataset', () => {
     const text = texts.map((one) => `${one} Гуси летят на юг, а весной возвращаются домой.\n`).join('')
     const stream = await openStream(write({ 'a.txt': iconv.encode(text, 'windows-1251') }), { shards: 1 })
     assert.equal(byteTokenizer.decode(await stream.allTokens()), text)
-    assert.ok(stream.sources[0].sections[0].length > 10)
+    assert.ok(stream.sources[0].sections[0].flat().length > 10)
   })
 
   it('divides a text without line breaks, but not within a character', async () => {
     const text = 'Gänse ziehen südwärts 🪿 '.repeat(12_000)
     const stream = await openStream(write({ 'a.txt': text }), { shards: 1 })
     assert.equal(byteTokenizer.decode(await stream.allTokens()), text)
-    assert.ok(stream.sources[0].sections[0].length > 10)
+    assert.ok(stream.sources[0].sections[0].flat().length > 10)
   })
 
   it('gives every token once before any shard repeats itself, and none of the validation set', async () => {
@@ -67,9 +67,7 @@ describe('A streamed dataset', () => {
     const read: string[] = []
     for (const shard of [0, 1, 2, 3]) {
       const blocks = await stream.blocksOf(shard)
-      let length = 0
-      for (const section of stream.sources[0].sections[shard])
-        for await (const passage of stream.sources[0].passagesOf(section)) length += passage().length
+      const { length } = await stream.tokensIn(stream.sources[0].sections[shard].flat())
       assert.equal(blocks.length, Math.floor(length / 512) + 1)
       read.push(...namesIn(stream.textOf(blocks).slice(0, length)))
     }
@@ -159,8 +157,11 @@ describe('A streamed dataset', () => {
     const filesOf = (access: 'bytes' | 'compressed') =>
       Array.from({ length: 1_024 }, (_, i) => ({ path: `${i}`, bytes: 3e8, access }))
     const layout = { seed: 1, shards: 8 }
-    assert.equal(sectionsOf({ files: filesOf('bytes'), growth: 1 }, layout).length, 2 ** 15)
-    const sections = sectionsOf({ files: filesOf('compressed'), growth: 2.6, address: 'hf://a/b' }, layout)
+    assert.equal(sectionsOf({ files: filesOf('bytes'), growth: 1, grain: 1 }, layout).flat(2).length, 2 ** 15)
+    const sections = sectionsOf(
+      { files: filesOf('compressed'), growth: 2.6, grain: 1, address: 'hf://a/b' },
+      layout,
+    ).flat(2)
     assert.ok(sections.every(({ from, to }) => from <= to - from))
   })
 
@@ -231,7 +232,7 @@ describe('Files of token ids', () => {
       'val.bin': bytesOf(new Uint16Array(3_000).fill(70)),
     })
     const { heldOut, list: listed } = await openStream(folder, { tokenizer, heldOut: 0.05 })
-    assert.deepEqual([new Set(heldOut), listed.sources[0].heldOut], [new Set([70]), 0])
+    assert.deepEqual([new Set(heldOut), listed.sources[0].files.length], [new Set([70]), 1])
   })
 
   it('are left out beside a text that is as large', async () => {

@@ -3,24 +3,33 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { corpusSource, documentReader, silentListener } from '../../../src/data/corpus/source.js'
+import { fileListBytes, parseFileList } from '../../../src/data/stream/file-list.js'
+import { hubFiles } from '../../../src/data/stream/hub-files.js'
+import { listedSources } from '../../../src/data/stream/listed-sources.js'
 import { localFiles } from '../../../src/data/stream/local-files.js'
-import { passageReader } from '../../../src/data/stream/passages.js'
-import { sectionsByShard, sectionsOf } from '../../../src/data/stream/sections.js'
+import { tokensOfPieces } from '../../../src/data/stream/pieces.js'
+import type { Section } from '../../../src/data/stream/sections.js'
 import { ShardReader } from '../../../src/data/stream/shard-reader.js'
 import { surveyDataset } from '../../../src/data/stream/survey.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
 import type { Tokenizer } from '../../../src/data/tokenizers/tokenizer.js'
+import { pieceCache } from '../../../src/peer/dataset/stream/piece-cache.js'
 import { type Block, firstCursor } from '../../../src/protocol/inner/token-stream.js'
 import type { Packing } from '../../../src/protocol/swarmfile/genesis.js'
 import { sourcesOf } from '../../../src/protocol/swarmfile/mixture.js'
+
+let cacheFolder = ''
 
 /** Gives each test an empty folder, and returns a function that writes files there. Call this in a `describe`. */
 export function datasetFolder(): (files?: Readonly<Record<string, string | Uint8Array>>) => string {
   let folder = ''
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'skein-stream-'))
+    cacheFolder = `${folder}-texts`
   })
-  afterEach(() => rmSync(folder, { recursive: true }))
+  afterEach(() => {
+    for (const made of [folder, cacheFolder]) rmSync(made, { recursive: true, force: true, maxRetries: 5 })
+  })
   return (files = {}) => {
     for (const [name, content] of Object.entries(files)) {
       mkdirSync(dirname(join(folder, name)), { recursive: true })
@@ -46,6 +55,8 @@ interface Settings {
   readonly blockTokens?: number
   readonly tokenizer?: Tokenizer
   readonly column?: string
+  /** The folder for unpacked files. */
+  readonly texts?: string
   /** For conversations. */
   readonly packing?: Packing
   readonly template?: string
@@ -74,21 +85,21 @@ export async function openStream(corpus: string, settings: Settings = {}) {
     })),
   )
   const reading = { column: column ?? 'text', template }
-  const survey = await surveyDataset(found, { ...reading, shards, heldOut, seed, tokenizer, isApart })
+  const cache = pieceCache(settings.texts ?? cacheFolder, { column, template }, tokenizer)
+  const survey = await surveyDataset(found, { ...reading, shards, heldOut, seed, tokenizer, isApart, cache })
   const damage: string[] = []
-  const sources = survey.list.sources.map((source, i) => ({
-    share: source.share,
-    sections: sectionsByShard(source, survey.list),
-    passagesOf: passageReader({
-      tokenizer,
-      reading,
-      documents: documentReader({}, tokenizer),
-      ids: source.ids,
-      isApart,
-      open: localFiles(found[i].corpus, { times: {}, newData: 'add --new-data' }),
-    }),
-    onDamage: (_: unknown, { message }: Error) => damage.push(message),
-  }))
+  const sources = listedSources(parseFileList(fileListBytes(survey.list)), {
+    ...{ tokenizer, reading, cache, format: { blockTokens, isWide: isApart, packing } },
+    documents: documentReader({}, tokenizer),
+    open: survey.list.sources.map(({ address }, i) =>
+      address === undefined
+        ? localFiles(found[i].corpus, { times: {}, newData: 'add --new-data' })
+        : hubFiles(address, { corpus }),
+    ),
+    tokenize: async (passage) => tokensOfPieces(passage, tokenizer, isApart),
+    progress: () => {},
+    onDamage: (_, { message }) => damage.push(message),
+  })
   const tooLong: number[] = []
   const newReader = () =>
     new ShardReader(sources, { blockTokens, isWide: isApart, packing }, (tokens) => tooLong.push(tokens))
@@ -100,15 +111,19 @@ export async function openStream(corpus: string, settings: Settings = {}) {
       blocks.push(await reader.read(shard, blocks.at(-1)?.next ?? firstCursor))
     return blocks
   }
-  /** The tokens of all sections of the first source that are trained on, in the order of their files. */
-  const allTokens = async (): Promise<number[]> => {
-    const [source] = survey.list.sources
-    const sections = sectionsOf(source, survey.list).slice(source.heldOut)
+  /** The tokens that some sections of the first source give for training. */
+  const tokensIn = async (sections: readonly Section[]): Promise<number[]> => {
     const parts: number[][] = []
-    for (const section of sections.sort((a, b) => a.file.path.localeCompare(b.file.path) || a.from - b.from))
-      for await (const passage of sources[0].passagesOf(section)) parts.push([...passage()])
+    for (const section of sections)
+      for await (const passage of sources[0].passagesOf(section))
+        parts.push([...(await sources[0].tokenize(passage))])
     return parts.flat()
   }
+  /** The tokens of all sections of the first source that are trained on, in the order of their files. */
+  const allTokens = async (): Promise<number[]> => {
+    const sections = sources[0].sections.flat(2)
+    return tokensIn(sections.sort((a, b) => a.file.path.localeCompare(b.file.path) || a.from - b.from))
+  }
   const textOf = (blocks: readonly Block[]) => tokenizer.decode(blocks.flatMap(({ tokens }) => [...tokens]))
-  return { ...survey, sources, damage, tooLong, newReader, blocksOf, allTokens, textOf }
+  return { ...survey, sources, damage, tooLong, newReader, blocksOf, tokensIn, allTokens, textOf }
 }

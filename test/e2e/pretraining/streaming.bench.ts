@@ -131,11 +131,11 @@ describe('Streaming', () => {
       bytes: 3.1e8,
       access: 'compressed' as const,
     }))
-    const [first] = sectionsOf(
-      { files, growth: 2, address: '' },
+    const [[first]] = sectionsOf(
+      { files, growth: 2, grain: 1, address: '' },
       { seed: runSchema.parse({}).seed, shards: 32 },
-    ).filter(({ shard }) => shard === 1)
-    // A shard reads 16 files in turns, and a slow machine gets through only the first kilobytes of each.
+    )[1]
+    // A shard reads 23 files in turns, and a slow machine gets through only the first kilobytes of each.
     truncated.set(Number(first.file.path), 20_000)
     const names = ['anser', 'branta', 'cygnus']
     const peers =

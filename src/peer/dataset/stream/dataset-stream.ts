@@ -51,6 +51,9 @@ function unlessOutage(error: unknown): null {
   throw error
 }
 
+type OwnFiles = Pick<ReaderThreads, 'read' | 'close'> &
+  Partial<Pick<ReaderThreads, 'doing' | 'isAwaited'>> & { start(): unknown; readonly setup?: { readonly times: object } }
+
 export class DatasetStream {
   readonly feed: TokenFeed
   readonly #own: OwnBlocks
@@ -65,12 +68,7 @@ export class DatasetStream {
 
   /** @param files null if this peer has none */
   constructor(
-    private readonly files:
-      | (Pick<ReaderThreads, 'read' | 'close'> & {
-          start(): unknown
-          readonly setup?: { readonly times: object }
-        })
-      | null,
+    private readonly files: OwnFiles | null,
     private readonly manifest: StreamManifest,
     readonly fileList: Uint8Array,
   ) {
@@ -87,6 +85,7 @@ export class DatasetStream {
       maxAheadTokens: blockCacheBytes / 2 / bytesOfToken(isWide),
       now: () => performance.now(),
     })
+    if (files !== null) files.isAwaited = () => this.feed.wait !== undefined
   }
 
   /** Gets ready for rounds. */
@@ -142,7 +141,7 @@ export class DatasetStream {
     const isNew = isOutage !== this.#reported.isOutage
     this.#reported.isOutage = isOutage
     if (isNew && !isOutage) reporter.note('The dataset can be read again.')
-    const cause = outage?.message ?? 'reading and tokenizing it takes time'
+    const cause = outage?.message ?? this.files?.doing ?? 'reading and tokenizing it takes time'
     const remedy = outage === undefined ? '' : ` To end the outage, ${outage.remedy}.`
     if (isNew && isOutage) {
       const spare = `what it has read ahead${this.#mesh === undefined ? '' : ' or gets from members'}`

@@ -136,10 +136,10 @@ export type StreamAccess = OwnCopy | 'hub' | 'members'
 export async function knownStream(
   data: DataConfig,
   access: StreamAccess,
-  wanted: CorpusFetch & { manifest: StreamManifest },
+  wanted: CorpusFetch & { manifest: StreamManifest; texts: string },
   { fileList, heldOut }: StreamFiles,
 ) {
-  const { manifest, reporter } = wanted
+  const { manifest, reporter, texts } = wanted
   const list = parseFileList(fileList)
   const corpus = typeof access === 'object' ? access.corpus : null
   const times = typeof access === 'object' ? await checkedTimes(list, access) : {}
@@ -152,7 +152,7 @@ export async function knownStream(
   const format = formatOf(manifest)
   const places = sourcesOf(corpus ?? '').map((source) => source.corpus)
   const source = isReadable
-    ? new ReaderThreads({ data, fileList, places, times, format }, (message) => reporter.warn(message))
+    ? new ReaderThreads({ data, fileList, places, times, texts, format }, (message) => reporter.warn(message))
     : null
   const stream = new DatasetStream(source, manifest, fileList)
   return streamedDataset(

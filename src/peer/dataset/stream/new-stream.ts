@@ -18,10 +18,8 @@ import { maxSources } from '../../../protocol/swarmfile/mixture.js'
 import type { RunConfig } from '../../../protocol/swarmfile/run-schema.js'
 import { predictionsOf } from '../../../training/model/config.js'
 import { DatasetStream, formatOf } from './dataset-stream.js'
+import { pieceCache } from './piece-cache.js'
 import { ReaderThreads } from './reader-threads.js'
-
-/** The default number of tokens from a large dataset, which keeps a few machines busy for hours. */
-const usualTokens = 100_000_000
 
 /** A block takes less than a second to tokenize. */
 const usualBlockTokens = 2 ** 18
@@ -41,6 +39,7 @@ export interface Surveyed {
   readonly fileList: Uint8Array
   readonly places: readonly string[]
   readonly times: FileTimes
+  readonly texts: string
   readonly heldOut: TokenArray
   /** The estimated number of training tokens in all files. */
   readonly tokens: number
@@ -52,15 +51,22 @@ export async function surveyedDataset(
   sources: readonly FoundSource[],
   tokenizer: Tokenizer,
   listener: CorpusListener,
+  texts: string,
 ) {
-  const { data, seed, stop } = run
+  const { data, seed } = run
   if (sources.length > maxSources || sources.some(({ weight }) => weight === 0))
     throw new UserError(
       'config',
       `a mixture can have at most ${maxSources} sources, each with a weight above 0`,
       'leave some out, or combine them in a folder',
     )
-  const options = { ...data, seed, tokenizer }
+  const options = {
+    ...data,
+    seed,
+    tokenizer,
+    cache: pieceCache(texts, data, tokenizer),
+    progress: listener.reading,
+  }
   let isApart = false as boolean
   const survey = await surveyDataset(sources, options).catch((error) => {
     if (!(error instanceof HasConversations) || sources.length > 1) throw error
@@ -70,12 +76,7 @@ export async function surveyedDataset(
   if (survey === null) return null
   const { list, heldOut, sample, shares, found } = survey
   const tokens = sum(shares.map((source) => source.tokens))
-  const isCapped = data.tokens === undefined && stop.epochs === 'auto' && tokens > usualTokens
-  if (isCapped)
-    listener.warn(
-      `Only ${usualTokens} of the about ${tokens} tokens of ${data.corpus} count as an epoch; change this with run.data.tokens.`,
-    )
-  const length = data.tokens ?? (isCapped ? usualTokens : tokens)
+  const length = data.tokens ?? tokens
   const split = {
     train: { path: '', begin: 0, length, isWide: hasWideTokens(heldOut) },
     heldOut,
@@ -100,14 +101,14 @@ export async function surveyedDataset(
     sources: shares,
   })
   const places = sources.map(({ corpus }) => corpus)
-  const surveyed: Surveyed = { fileList, places, times: timesOf(train), heldOut, tokens }
+  const surveyed: Surveyed = { fileList, places, times: timesOf(train), texts, heldOut, tokens }
   return { tokens: split, tokenizer, manifest, source: data.corpus, sample, surveyed }
 }
 
 /** Opens the stream of a dataset that has been surveyed. @param known its manifest, with the size of its rows */
 export function newStream(
   { data, model }: RunConfig,
-  { fileList, places, times, heldOut, tokens }: Surveyed,
+  { fileList, places, times, texts, heldOut, tokens }: Surveyed,
   known: DataManifest,
   listener: CorpusListener,
 ) {
@@ -118,7 +119,7 @@ export function newStream(
   const stream = { heldOut: nameOfTokens([heldOut]), blockTokens: context * Math.max(2, rows), tokens }
   const manifest = { ...known, stream }
   const threads = new ReaderThreads(
-    { data, fileList, places, times, format: formatOf(manifest) },
+    { data, fileList, places, times, texts, format: formatOf(manifest) },
     (message) => listener.warn(message),
   )
   return { manifest, stream: new DatasetStream(threads, manifest, fileList) }

@@ -4,11 +4,10 @@ import { availableParallelism } from 'node:os'
 import { ServiceThread } from '../../../base/node/thread-calls.js'
 import { deserializeError, type SerializedError } from '../../../base/serialized-error.js'
 import { Outage } from '../../../data/data-error.js'
-import type { ShardReader } from '../../../data/stream/shard-reader.js'
 import type { ReadBlock } from '../../../protocol/inner/token-feed.js'
-import type { ReaderNotice, ReaderSetup } from './reader-worker.js'
+import type { ReaderNotice, ReaderService, ReaderSetup } from './reader-worker.js'
 
-/** A worker reads one shard, and so needs one thread. A peer that also reads for others gets up to this many. */
+/** A worker reads one shard, and so needs one reader. A peer that also reads for others gets up to this many. */
 const maxThreads = Math.min(8, Math.ceil(availableParallelism() / 2))
 
 const deserialize = (error: SerializedError): Error =>
@@ -17,7 +16,12 @@ const deserialize = (error: SerializedError): Error =>
     : deserializeError(error)
 
 export class ReaderThreads {
-  readonly #threads: ServiceThread<ShardReader>[] = []
+  /** What takes long at the moment. */
+  doing: string | null = null
+  /** Whether training is waiting for a block. */
+  isAwaited = () => false
+  #wasAwaited = false
+  readonly #threads: ServiceThread<ReaderService>[] = []
   /** Each shard keeps its thread, which has its files open. */
   readonly #threadOfShard = new Map<number, number>()
   readonly #topics = new Set<string>()
@@ -35,11 +39,14 @@ export class ReaderThreads {
       const isFull = this.#threads.length === maxThreads
       this.#threadOfShard.set(shard, idle >= 0 ? idle : isFull ? shard % maxThreads : this.#threads.length)
     }
-    return this.start(this.#threadOfShard.get(shard)).call('read', [shard, cursor])
+    const block = this.start(this.#threadOfShard.get(shard)).call('read', [shard, cursor, this.#wasAwaited])
+    return block.finally(() => {
+      this.#wasAwaited = this.isAwaited()
+    })
   }
 
   /** Starts a thread unless it is running. It takes a moment to load the tokenizer. */
-  start(index = 0): ServiceThread<ShardReader> {
+  start(index = 0): ServiceThread<ReaderService> {
     if (this.#threads[index]?.hasEnded !== false)
       this.#threads[index] = new ServiceThread(new URL('./reader-worker.js', import.meta.url), {
         workerData: this.setup,
@@ -55,7 +62,8 @@ export class ReaderThreads {
   }
 
   #hear(notice: ReaderNotice): void {
-    if (!this.#topics.has(notice.topic)) this.warn(notice.warning)
-    this.#topics.add(notice.topic)
+    if ('doing' in notice) this.doing = notice.doing
+    else if (!this.#topics.has(notice.topic)) this.warn(notice.warning)
+    if ('topic' in notice) this.#topics.add(notice.topic)
   }
 }

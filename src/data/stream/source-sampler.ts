@@ -1,0 +1,120 @@
+// Opens the files of a source for its survey, and unpacks those that would give no even sample otherwise.
+
+import { sum } from '../../base/statistics.js'
+import type { UserError } from '../../base/user-error.js'
+import type { DataFile } from '../corpus/data-file.js'
+import { rootOf } from '../corpus/files.js'
+import type { CorpusStats } from '../corpus/stats.js'
+import { isDamage, skippedFor } from '../data-error.js'
+import { usualColumn } from '../formats/columns.js'
+import { formatReference, hubReference } from '../hub/reference.js'
+import type { ListedFile } from './file-list.js'
+import { pieceReader, type ReadPieces } from './file-pieces.js'
+import { areLarge, areMany, growthOf, leastPlaces, listedFile } from './listing.js'
+import { digestsOf } from './local-files.js'
+import { fitPieces, UnfitDataset } from './passages.js'
+import { isReadInOrder } from './sections.js'
+import type { FoundSource, SurveyOptions } from './survey.js'
+import { type Unpacked, unpacked } from './unpacked.js'
+import { type Sampling, windowCount, windowsOf } from './windows.js'
+
+/** An unpacked file may come from the cache, so the summary describes the beginnings of a few. */
+const described = { files: 4, places: 2 ** 20 }
+/** On the hub each file takes requests, so a window with this much text does without the next. */
+const enoughOnHub = 2 ** 17
+
+const spread = <Item>(items: readonly Item[], most: number): Item[] =>
+  items.filter((_, i) => i % Math.ceil(items.length / most) === 0)
+
+export class SourceSampler {
+  /** Those of the files that are skipped. */
+  readonly faults: UserError[] = []
+  readonly #opened = new Map<ListedFile, DataFile>()
+  readonly #unpacked = new Map<ListedFile, Unpacked>()
+  readonly #pieces: ReadPieces
+  /** Leaves the summary alone. */
+  readonly #quietly: ReadPieces
+
+  constructor(
+    private readonly source: FoundSource,
+    private readonly options: SurveyOptions,
+    private readonly found: CorpusStats,
+  ) {
+    const { tokenizer, column = usualColumn, template } = options
+    this.#pieces = pieceReader({ ...source.files, tokenizer, reading: { column, template, found } })
+    this.#quietly = pieceReader({ ...source.files, tokenizer, reading: { column, template } })
+  }
+
+  /** @param training the sample of the training files, if these are the validation files */
+  async sample(given: readonly DataFile[], width: number, training?: { readonly isFromStarts: boolean }) {
+    const { corpus, files: whole } = this.source
+    const { revision, ids } = whole
+    const address = revision === null ? undefined : formatReference({ ...hubReference(corpus), revision })
+    const root = address === undefined ? rootOf(corpus) : hubReference(corpus).dataset
+    const digests = address === undefined && training === undefined ? await digestsOf(given) : []
+    const files = given.map((file, i) => listedFile({ digest: digests[i], ...file }, root, ids))
+    for (const [i, file] of files.entries()) this.#opened.set(file, given[i])
+    const coarse = sum(files.map(({ bytes }) => bytes)) / leastPlaces
+    const isFromStarts = areMany(files) || (training?.isFromStarts === true && areLarge(files))
+    const inOrder = isFromStarts ? [] : files.filter(isReadInOrder)
+    await this.#unpack(inOrder.filter(({ bytes }) => bytes > coarse))
+    for (const file of inOrder.filter(isReadInOrder)) file.access = 'whole'
+
+    const compressed = files.filter(({ access }) => access === 'compressed')
+    const growth = await growthOf(spread(compressed, windowCount / 2).map((file) => this.#uncached(file)))
+    const enough = address === undefined ? Number.POSITIVE_INFINITY : enoughOnHub
+    const sampling = { files, growth, width, enough, read: this.#read }
+    const large = files.filter(({ access, bytes }) => access === 'bytes' && bytes > coarse)
+    const longestGrain = large.length > 0 ? coarse : Number.POSITIVE_INFINITY
+    let sample = await windowsOf({ ...sampling, longestGrain })
+    // Only in UTF-8 do the lines of a file show where its pieces begin.
+    const isConverted = given.some(
+      ({ name }) => (this.found.files.get(name)?.encoding ?? 'UTF-8') !== 'UTF-8',
+    )
+    if (sample.grain > longestGrain || (isConverted && large.length > 0)) {
+      await this.#unpack(large)
+      sample = await windowsOf({ ...sampling, longestGrain: Number.POSITIVE_INFINITY })
+    }
+    return { ...sample, isFromStarts, source: { address, ids, files, growth, grain: sample.grain } }
+  }
+
+  #uncached(file: ListedFile): DataFile {
+    const opened = this.#opened.get(file)!
+    return { ...opened, read: opened.fetch ?? opened.read }
+  }
+
+  readonly #read: Sampling['read'] = async (file, part, take) => {
+    const { tokenizer, isApart = false } = this.options
+    const opened = this.#uncached(file)
+    const pieces = this.#unpacked.get(file)?.piecesOf(part) ?? this.#pieces(opened, file.access, part)
+    try {
+      for await (const piece of fitPieces(pieces, opened.name, tokenizer, isApart)) take(piece)
+      if (this.source.files.ids !== undefined) this.found.readsAs(opened.name, { form: 'token ids' })
+      return true
+    } catch (error) {
+      if (!isDamage(error) || error instanceof UnfitDataset) throw error
+      this.#skip(opened, error)
+      return false
+    }
+  }
+
+  async #unpack(files: readonly ListedFile[]): Promise<void> {
+    const beginning = { from: 0, wants: (place: number) => place < described.places }
+    for (const file of spread(files, described.files)) await this.#read(file, beginning, () => {})
+    const total = sum(files.map(({ bytes }) => bytes))
+    let done = 0
+    for (const file of files) {
+      const opened = this.#opened.get(file)!
+      const progress = (share: number) => this.options.progress?.((done + share * file.bytes) / total)
+      const cached = await unpacked(opened, this.#quietly, this.options.cache, progress)
+      if (cached.damage !== undefined) this.#skip(opened, cached.damage)
+      this.#unpacked.set(Object.assign(file, { access: 'unpacked', length: cached.length }), cached)
+      done += file.bytes
+    }
+  }
+
+  #skip({ name, bytes }: DataFile, error: UserError): void {
+    this.faults.push(error)
+    this.found.skip({ ...skippedFor(error, name, bytes), inPart: true })
+  }
+}

@@ -1,0 +1,126 @@
+// Reads a file through once and caches its pieces, so that they can be read in any order. That is for files which cannot
+// be entered at enough places to give an even sample, such as one large gzip file, a table, or a few books.
+//
+// The cached file has frames of compressed pieces, then their index, and then the place of that.
+
+import { open } from 'node:fs/promises'
+import { promisify } from 'node:util'
+import { deflateRaw, inflateRawSync } from 'node:zlib'
+import { Packr } from 'msgpackr'
+import type { UserError } from '../../base/user-error.js'
+import type { DataFile } from '../corpus/data-file.js'
+import { dataError, isDamage, Outage } from '../data-error.js'
+import type { FilePart } from '../formats/file-part.js'
+import { countUpTo } from '../tokenizers/tokenize.js'
+import type { ReadPieces } from './file-pieces.js'
+import type { Piece, Pieces } from './pieces.js'
+
+/** Opens a cached file for reading. If it is missing, `write` makes it first, at the given path. */
+export type PieceCache = (file: DataFile, write: (path: string) => Promise<void>) => Promise<DataFile>
+
+interface Index {
+  /** Where each frame begins in the text and in the cached file, followed by the ends of both. */
+  readonly places: number[]
+  readonly offsets: number[]
+  /** The first fault of the file. */
+  damage?: Pick<UserError, 'message' | 'remedy'>
+}
+
+/** A short section needs a short frame, and a large file an index that fits into memory. */
+const frames = { bytes: 2 ** 14, most: 2 ** 16 }
+const packr = new Packr()
+const deflate = promisify(deflateRaw)
+
+/** After a fault it goes on with the lines that follow, and skips more of them with each fault. */
+async function* readablePieces(file: DataFile, read: ReadPieces, index: Index): Pieces {
+  for (let [from, faults] = [0, 0]; ; from += 2 ** faults++) {
+    const begin = from
+    const wants = (place: number) => {
+      from = Math.max(from, place)
+      return true
+    }
+    try {
+      return yield* read(file, 'start', { from, wants })
+    } catch (error) {
+      if (!isDamage(error)) throw error
+      index.damage ??= { message: error.message, remedy: error.remedy }
+      if (from === begin) return
+    }
+  }
+}
+
+async function writePieces(path: string, file: DataFile, read: ReadPieces): Promise<void> {
+  const index: Index = { places: [0], offsets: [0] }
+  const target = await open(path, 'w')
+  try {
+    let [frame, length]: [Piece[], number] = [[], 0]
+    let written = Promise.resolve()
+    const flush = async () => {
+      await written
+      index.places.push(index.places.at(-1)! + length)
+      written = deflate(packr.pack(frame), { level: 1 }).then((bytes) => {
+        index.offsets.push(index.offsets.at(-1)! + bytes.length)
+        return target.appendFile(bytes)
+      })
+      // It is awaited with the next frame.
+      written.catch(() => {})
+      ;[frame, length] = [[], 0]
+    }
+    for await (const piece of readablePieces(file, read, index)) {
+      frame.push(piece)
+      length += piece.bytes.length
+      if (length >= Math.max(frames.bytes, file.bytes / frames.most)) await flush()
+    }
+    await flush()
+    await written
+    await target.appendFile(packr.pack(index))
+    await target.appendFile(new Uint8Array(Float64Array.of(index.offsets.at(-1)!).buffer))
+  } finally {
+    await target.close()
+  }
+}
+
+export interface Unpacked {
+  /** The bytes of its pieces, which its places count. */
+  readonly length: number
+  readonly damage?: UserError
+  readonly piecesOf: (part: FilePart) => Pieces
+}
+
+/** @param progress receives the share of the file that has been read */
+export async function unpacked(
+  file: DataFile,
+  read: ReadPieces,
+  cache: PieceCache,
+  progress: (share: number) => void,
+): Promise<Unpacked> {
+  let done = 0
+  const watched: DataFile = {
+    ...file,
+    read: (start, end) => {
+      done += end - start
+      progress(Math.min(1, done / file.bytes))
+      // What this machine cannot get must not be cached as a fault of the file.
+      return file.read(start, end).catch((error) => {
+        throw isDamage(error) ? new Outage(error.message, error.remedy, error) : error
+      })
+    },
+  }
+  const cached = await cache(file, (path) => writePieces(path, watched, read))
+  const end = cached.bytes - Float64Array.BYTES_PER_ELEMENT
+  const [begin] = new Float64Array(new Uint8Array(await cached.read(end, cached.bytes)).buffer)
+  const { places, offsets, damage }: Index = packr.unpack(await cached.read(begin, end))
+  const length = places.at(-1)!
+  async function* piecesOf({ from, wants }: FilePart): Pieces {
+    for (let frame = countUpTo(places, from) - 1; frame < places.length - 1; frame++) {
+      let place = places[frame]
+      for (const piece of packr.unpack(inflateRawSync(await cached.read(offsets[frame], offsets[frame + 1])))) {
+        if (place >= from && !wants(place)) return
+        if (place >= from) yield piece
+        place += piece.bytes.length
+      }
+    }
+    wants(length)
+  }
+  return { length, piecesOf, ...(damage && { damage: dataError(damage.message, damage.remedy) }) }
+}
