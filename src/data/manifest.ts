@@ -16,7 +16,7 @@ import type { Tokenizer } from './tokenizers/tokenizer.js'
  * Stamps the manifest of a dataset that is read from files, and keys the caches of tokens. Raise it whenever a file
  * gives other tokens than before.
  */
-export const readerStamp = 9
+export const readerStamp = 10
 
 /** Tokens are hashed in pieces of this size, each copied first because hashes refuse shared memory. */
 const pieceTokens = 2 ** 20

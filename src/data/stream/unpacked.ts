@@ -114,7 +114,9 @@ export async function unpacked(
   async function* piecesOf({ from, wants }: FilePart): Pieces {
     for (let frame = countUpTo(places, from) - 1; frame < places.length - 1; frame++) {
       let place = places[frame]
-      for (const piece of packr.unpack(inflateRawSync(await cached.read(offsets[frame], offsets[frame + 1])))) {
+      for (const piece of packr.unpack(
+        inflateRawSync(await cached.read(offsets[frame], offsets[frame + 1])),
+      )) {
         if (place >= from && !wants(place)) return
         if (place >= from) yield piece
         place += piece.bytes.length

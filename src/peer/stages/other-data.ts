@@ -45,13 +45,14 @@ export async function changeOfData(
     loadDataset(toFit, data.corpus, listener, { texts: textsBeside(folder), mayStream, isInUse: true })
   const dataset = await load(true)
   const { manifest, rowsPerStep } = dataset
-  const { content, stream, trainTokens } = genesis.data
+  const { content, stream, trainTokens, rules } = genesis.data
   // What would be streamed in a new run may be what this one has read whole.
   const mayBeSame = manifest.stream && !stream && manifest.stream.tokens < 2 * trainTokens
   const whole = mayBeSame ? await load(false).catch(() => dataset) : dataset
-  // The list of a large stream does not show every edit.
+  // The list of a large stream shows neither every edit nor the reader.
   const isSame = whole.manifest.content === content
-  if (isSame && (!stream || (await hasStoredSources(runPaths(folder), data.corpus)))) return null
+  const hasFiles = () => manifest.rules === rules && hasStoredSources(runPaths(folder), data.corpus)
+  if (isSame && (!stream || (await hasFiles()))) return null
   if (samplesOf(manifest) !== samplesOf(genesis.data))
     throw new UserError(
       'data',

@@ -14,6 +14,7 @@ import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
 import { layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import type { DataConfig } from '../../protocol/swarmfile/data-schema.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { isOfLanguage } from '../../training/model/config.js'
 import { loadDataset } from '../dataset/load-dataset.js'
 import { withData } from '../join/stored-files.js'
@@ -25,12 +26,14 @@ import { runPaths, textsBeside } from '../store/run-paths.js'
 /** Records that this release's reader has given the run its tokens, so a later difference is one of the files. */
 const checkedPath = (folder: string): string => join(folder, `.reader-${readerStamp}`)
 
-/** Streams have been read in the same way since they exist. */
+/** The ledger has a stream's cursors, which only their own reader understands. Such a run needs a next stage. */
+export const hasOldCursors = ({ run, data }: Genesis): boolean =>
+  data.stream !== undefined && data.rules !== readerStamp && !isPrivate(run)
+
 export const mayBeReadDifferently = (folder: string, { run, data }: Genesis): boolean =>
   isOfLanguage(run.model) &&
   (run.data.corpus !== builtinName || data.tokenizer !== undefined) &&
   data.rules !== readerStamp &&
-  data.stream === undefined &&
   !existsSync(checkedPath(folder))
 
 /**

@@ -18,7 +18,7 @@ import { archiveState } from '../stages/stage-change.js'
 import { storedLedger } from '../stages/stored-replica.js'
 import { peerPaths, runPaths } from '../store/run-paths.js'
 import { isRetired, wasReadInParts } from './stored-genesis.js'
-import { changeOfReader, mayBeReadDifferently } from './tokens.js'
+import { changeOfReader, hasOldCursors, mayBeReadDifferently } from './tokens.js'
 
 /**
  * Prepares the folder of a peer that resumes. Only the founder begins a stage; the others follow when they meet it.
@@ -35,7 +35,7 @@ export async function upgradeRun(
   if (genesis === null || !(isRetired(genesis) || mayBeReadDifferently(folder, genesis))) return null
   const founder = await founderIn(folder, genesis)
   if (founder?.name !== name) {
-    if (!isRetired(genesis)) return null
+    if (!isRetired(genesis) && !hasOldCursors(genesis)) return null
     if (founder !== null) throw founderFirst(folder, founder.name)
     await archiveState(folder, genesis, name)
     return null
@@ -75,8 +75,9 @@ async function changeOfTokens(
   const layout = isSite && layoutOf(swarm?.run.data ?? options)
   const data = { ...genesis.run.data, ...layout, corpus: corpusPath(genesis, options) }
   const listener = corpusReports(isSite ? reporter.privately : reporter, stop)
+  const needsFiles = wasReadInParts(genesis) || hasOldCursors(genesis)
   return changeOfReader(folder, genesis, data, listener).catch((error) =>
-    error instanceof UserError && !wasReadInParts(genesis) ? null : Promise.reject(error),
+    error instanceof UserError && !needsFiles ? null : Promise.reject(error),
   )
 }
 

@@ -52,7 +52,10 @@ function unlessOutage(error: unknown): null {
 }
 
 type OwnFiles = Pick<ReaderThreads, 'read' | 'close'> &
-  Partial<Pick<ReaderThreads, 'doing' | 'isAwaited'>> & { start(): unknown; readonly setup?: { readonly times: object } }
+  Partial<Pick<ReaderThreads, 'doing' | 'isAwaited'>> & {
+    start(): unknown
+    readonly setup?: { readonly times: object }
+  }
 
 export class DatasetStream {
   readonly feed: TokenFeed
