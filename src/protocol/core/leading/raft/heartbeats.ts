@@ -21,13 +21,9 @@ import { evict } from '../membership/evicting.js'
 import { notePause } from '../membership/pauses.js'
 import { promoteIfDue } from '../membership/promoting.js'
 import { finishRevocations, requestRevocation } from '../membership/revoking.js'
-import {
-  assignIfDue,
-  endLongWaits,
-  expireOverdue,
-  reportStartPeers,
-  resumeAfterBackoff,
-} from '../scheduling/assigning.js'
+import { assignIfDue, endLongWaits } from '../scheduling/assigning.js'
+import { expireOverdue, resumeAfterBackoff } from '../scheduling/failed-rounds.js'
+import { reportStartPeers } from '../scheduling/gathering.js'
 import { benchmarkIfDue } from '../scheduling/remeasuring.js'
 import { stopIfDue } from '../stop.js'
 import { suspectsPresent } from '../watching.js'

@@ -1,0 +1,54 @@
+// Decides whether enough workers have joined for the first rounds, and tells the user while some are missing.
+
+import { isPrivate } from '../../../swarmfile/private.js'
+import { type LedgerState, presentMembers, siteOf } from '../../ledger/ledger.js'
+import { changeRounds, type StepContext, warn } from '../../step-context.js'
+
+/** Whether enough workers have joined to begin the run, or the usual time for that is over. */
+export function isGathered({ state: { lead, setup } }: StepContext): boolean {
+  if (lead === null) return false
+  const { proposed } = lead
+  const { gatherOver } = lead.rounds
+  // A federated run ignores the timeout. A site may take hours to join, and no other can train on its dataset.
+  return (
+    (gatherOver && !isPrivate(setup.run)) ||
+    proposed.version > 0 ||
+    sitesPresent(proposed) >= setup.run.startPeers
+  )
+}
+
+/** The number of present workers that count towards `startPeers`. All machines of a site count as one. */
+const sitesPresent = (proposed: LedgerState): number =>
+  new Set(
+    presentMembers(proposed)
+      .filter(({ role }) => role !== 'holder')
+      .map(siteOf),
+  ).size
+
+/**
+ * Whether the first rounds still wait for `startPeers` workers. The user asked for that number, so there is no timeout.
+ * This does not hold for unattended runs.
+ */
+function awaitsStartPeers({ state: { lead, setup } }: StepContext): boolean {
+  if (lead === null || setup.isUnattended) return false
+  return lead.proposed.window === 0 && sitesPresent(lead.proposed) < setup.run.startPeers
+}
+
+export const mayBegin = (ctx: StepContext): boolean => isGathered(ctx) && !awaitsStartPeers(ctx)
+
+/**
+ * Tells the user how many of `startPeers` workers are present, after the usual time to join and whenever the number
+ * changes. A federated run shows this in its table of sites instead.
+ */
+export function reportStartPeers(ctx: StepContext): void {
+  const { lead, setup } = ctx.state
+  const { startPeers } = setup.run
+  if (!lead?.rounds.gatherOver || startPeers === 1 || isPrivate(setup.run) || !awaitsStartPeers(ctx)) return
+  const present = sitesPresent(lead.proposed)
+  if (present === lead.rounds.reportedPresent) return
+  changeRounds(ctx, { reportedPresent: present })
+  warn(
+    ctx,
+    `Waiting for workers: ${present} of ${startPeers} ${present === 1 ? 'is' : 'are'} here. Start the others, or start a new run with a lower run.startPeers.`,
+  )
+}
