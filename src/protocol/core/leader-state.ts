@@ -187,7 +187,7 @@ export interface BenchmarkState {
 export interface SharingRecord {
   /** By how much a step took longer than its slowest member should need, in each of the latest rounds. */
   readonly exchangesMs: readonly number[]
-  /** The members whose gradients disagreed with the others', in each of those rounds. */
+  /** The members whose gradients or norms disagreed with the others', in each of those rounds. */
   readonly dissenters: readonly (readonly PeerId[])[]
   /** The latest break from sharing. */
   readonly pause?: {

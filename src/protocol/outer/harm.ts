@@ -108,6 +108,23 @@ export function disagrees(cosines: readonly number[], member: number, steps: num
 export const hasStrayed = (cosine: number | undefined, steps: number): boolean =>
   cosine !== undefined && cosine < (steps >= inSharedSteps.steps ? 1 : -5) * inSharedSteps.cosine
 
+/** The norms of honest members that have shared their steps differ by a few percent, once their moments have caught up. */
+const maxSharedNormRatio = 1.4
+
+/** Whether equal gradients soon give equal norms. With top-k, or moments that decay slowly, a joiner's differ for long. */
+export const hasEqualNorms = ({ compression, inner }: RunConfig): boolean =>
+  compression.codec !== 'topk' && inner.beta2 <= 0.95
+
+/**
+ * Whether an update is much longer or shorter than those of most other members, who had the same gradients. Unlike
+ * `disagrees`, this also notices a fault in a team of two, where it holds for both.
+ */
+export function hasOtherNorm(norms: readonly number[], member: number, steps: number): boolean {
+  const own = norms[member]
+  const differing = norms.filter((norm) => Math.max(own, norm) > maxSharedNormRatio * Math.min(own, norm))
+  return steps >= inSharedSteps.steps && differing.length > (norms.length - 1) / 2
+}
+
 /** Workers with the same data would send the same, but then all of them would agree. */
 export const isCopy = (cosine: number, { usual }: Agreement): boolean => cosine > 0.9999 && usual < 0.9
 

@@ -7,7 +7,13 @@ import { statusLines } from '../../../src/cli/output/status-lines.js'
 import type { TraceLine } from '../../../src/lab/simulator/options.js'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { statusOf } from '../../../src/peer/status/status.js'
-import { failsProbe, isOpposed, isWorthWaiting, standsOut } from '../../../src/protocol/outer/harm.js'
+import {
+  failsProbe,
+  hasOtherNorm,
+  isOpposed,
+  isWorthWaiting,
+  standsOut,
+} from '../../../src/protocol/outer/harm.js'
 import { type Nonsense, nonsense, withCorruptUpdates } from './nonsense.js'
 import { equalDevices, record, simulate, toyOf } from './swarms.js'
 
@@ -128,6 +134,21 @@ describe('A worker that harms the run', () => {
       assert.deepEqual([others, refused(swarm)], [[], []])
       assert.equal(swarm.of('validated').length > 0, 'devices' in more)
     })
+})
+
+describe('Among members that have shared their steps', () => {
+  const outliers = (norms: readonly number[], steps = 8) =>
+    [...norms.keys()].filter((member) => hasOtherNorm(norms, member, steps))
+
+  it('a norm stands out if it differs from most others, so in a team of two both do', () => {
+    assert.deepEqual(outliers([1, 1.5, 1.05]), [1])
+    assert.deepEqual(outliers([1, 0.6, 1.05, 1]), [1])
+    assert.deepEqual(outliers([1, 1.5]), [0, 1])
+  })
+
+  it('no norm stands out by a small difference, after a few steps, or alone', () => {
+    assert.deepEqual([outliers([1, 1.3]), outliers([1, 2], 7), outliers([1])], [[], [], []])
+  })
 })
 
 describe('A worker that cannot be probed', () => {

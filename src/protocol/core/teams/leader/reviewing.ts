@@ -3,9 +3,10 @@
 
 import type { PeerId } from '../../../../base/ids.js'
 import { mean } from '../../../../base/statistics.js'
-import { disagrees, hasStrayed, isWatched } from '../../../outer/harm.js'
+import { disagrees, hasEqualNorms, hasOtherNorm, hasStrayed, isWatched } from '../../../outer/harm.js'
 import { sharingBytes } from '../../../outer/memory.js'
 import type { Division, StepChoice } from '../../../recipe/shared-steps.js'
+import type { RunConfig } from '../../../swarmfile/run-schema.js'
 import type { SharingRecord } from '../../leader-state.js'
 import { nameOf } from '../../leading/raft/proposals.js'
 import { typicalOf } from '../../leading/scheduling/round-times.js'
@@ -40,7 +41,9 @@ export function reviewSharedRound(ctx: StepContext, team: readonly JudgedPart[])
     })
   }
   if (judgeMemory(ctx, cluster, parts, known).isLacking) return pauseFor('memory')
-  const latest = isWatched(setup.run, setup.parameters) ? dissentersIn(parts) : []
+  const latest = isWatched(setup.run, setup.parameters)
+    ? [...dissentersIn(parts), ...outliersIn(parts, setup.run)]
+    : []
   const dissenters = [...known.dissenters, latest].slice(-roundsJudged)
   const faulty = judgeFaults(ctx, cluster, corruptIn(team, parts), dissenters)
   if (faulty.length > 0) return pauseFor('corrupt', faulty)
@@ -62,7 +65,7 @@ function judgeMemory(ctx: StepContext, cluster: string, parts: readonly JudgedPa
   return { isLacking: lacking.length > 0 }
 }
 
-/** The members whose gradients were corrupt now, or disagreed in each of the latest rounds. It warns of them. */
+/** The members whose gradients were corrupt now, or who stood out in each of the latest rounds. It warns of them. */
 function judgeFaults(
   ctx: StepContext,
   cluster: string,
@@ -104,6 +107,13 @@ function dissentersIn(parts: readonly JudgedPart[]): PeerId[] {
   )
   const agreement = members.map((_, i) => mean(measured.map((cosines) => cosines[i])))
   return members.filter((_, i) => disagrees(agreement, i, stepsIn(parts))).map(({ id }) => id)
+}
+
+/** The members whose updates have another norm than those of the others, although they took the same steps. */
+function outliersIn(parts: readonly JudgedPart[], run: RunConfig): PeerId[] {
+  if (!hasEqualNorms(run) || parts.some(({ part }) => part.shared?.isBroken)) return []
+  const norms = parts.map(({ part }) => part.norm)
+  return parts.filter((_, i) => hasOtherNorm(norms, i, stepsIn(parts))).map(({ round }) => round.worker)
 }
 
 /** The members whose gradients were left out of the average, or whose updates differ although the gradients were the same. */
