@@ -130,7 +130,7 @@ export class Aggregates {
       rounds: { coding },
     } = this.parts
     if (team[0]?.manifest !== own) return own
-    const parts = team.map((part, i) => summarizeSample(part, team[(i + 1) % team.length]))
+    const parts = team.map((part, i) => summarizePart(part, team[(i + 1) % team.length]))
     if (team.length === 1) return { ...own, parts }
     while (this.#residualBuffers.length < 2)
       this.#residualBuffers.push(
@@ -151,7 +151,7 @@ export class Aggregates {
 }
 
 /** Summarizes a part for the manifest, including its cosine similarity with the next part if both have sketches. */
-function summarizeSample({ manifest, waitedMs, sketch }: CheckedPart, next: CheckedPart): Part {
+function summarizePart({ manifest, waitedMs, sketch }: CheckedPart, next: CheckedPart): Part {
   const { assignment, steps, norm, speed, aheadMs, busyMs, shared, loss, bookmark } = manifest
   return {
     assignment,
