@@ -67,6 +67,8 @@ describe('A run on a mixture', () => {
     cpSync(join(place.folder, 'run'), join(place.folder, 'mixed'), { recursive: true })
     const other = ['up', '--resume', '--out', 'mixed', '--corpus', 'web.jsonl=0.2,code.jsonl=0.8']
     await refused(other, /--new-data/)
+    await refused([...other, '--new-data', '--set', 'run.inner.learningRate=0.002'], /cannot be changed/)
+    assert.deepEqual(genesisIn('mixed'), genesisIn('run'))
     const { stdout, stderr } = await place.run(...other, '--new-data', '--stop-after', '4')
     assert.match(stderr, /as stage 2, but it had finished/)
     assert.match(stdout, /version 4 of 4/)

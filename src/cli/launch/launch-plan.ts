@@ -15,6 +15,7 @@ import { foundingDefaults } from '../../peer/upgrade/founding-defaults.js'
 import { openStoredSwarmFile } from '../../peer/upgrade/retired-keys.js'
 import { assignment, keyOf, sets } from '../../protocol/swarmfile/assignments.js'
 import type { SwarmDocument } from '../../protocol/swarmfile/document.js'
+import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { group } from '../../protocol/swarmfile/unvalidated.js'
 import { cleanLines } from '../../views/format/format.js'
@@ -186,15 +187,22 @@ async function resumedRun(
     await checkFixedInputs(genesis, before, swarm.run, typed.from, remedy)
   }
   const kept = { ...options, set: withFoundingDefaults(options, document, folder) }
-  const next = name === undefined ? await beginNextStage(folder, document, swarm, kept, io) : null
-  return { document, original: given.file, options: next ?? options, folder, isNextStage: next !== null }
+  const request = { document, original: given.file, options, folder }
+  const check = (stage: Genesis) => completed(request, command, io, stage)
+  const next = name === undefined ? await beginNextStage(folder, document, swarm, kept, io, check) : null
+  return { ...request, options: next ?? options, isNextStage: next !== null }
 }
 
-/** Reads the swarm file, and gives a resumed run the configuration that it was founded with. */
+/**
+ * Reads the swarm file, and gives a resumed run the configuration that it was founded with.
+ *
+ * @param stage only checks, silently, whether the command suits this next stage
+ */
 async function completed(
   { document, original, ...request }: Request,
   command: Command,
   io: Io,
+  stage?: Genesis,
 ): Promise<LaunchPlan> {
   const typed = command.optsWithGlobals<LaunchOptions>()
   const { from, private: isPrivate, newData, offer, ...options } = request.options
@@ -213,8 +221,9 @@ async function completed(
   )
   const changes = [...federated, ...assignmentsOf(typed)]
   const remedy = () => newRunRemedy(command, original ?? file, request.options, resumed ?? undefined)
-  const { swarm, note } = await withStoredRun(read, resumed, options.corpus, changes, noteOn(io), remedy)
-  if (note !== null && !isCopy(file)) noteOn(io)(note)
+  const tell = stage === undefined ? noteOn(io) : () => {}
+  const { swarm, note } = await withStoredRun(read, resumed, options.corpus, changes, tell, remedy, stage)
+  if (note !== null && !isCopy(file)) tell(note)
   checkEffects(
     typed,
     options.listen.length > 0 ? options.listen : swarm.peers.flatMap(({ listen }) => listen),

@@ -66,14 +66,24 @@ async function hasNewData(folder: string, genesis: Genesis, run: RunConfig, opti
   return hasOtherTokens(folder, genesis, asked)
 }
 
+/** Throws if the rest of the command does not suit a stage, which then must not begin. */
+type StageCheck = (stage: Genesis) => Promise<unknown>
+
 /** A stopped run, or one that is no fine-tune, goes on from its state. */
-async function handOverToNewData(folder: string, genesis: Genesis, data: DataConfig, io: Io): Promise<void> {
+async function handOverToNewData(
+  folder: string,
+  genesis: Genesis,
+  data: DataConfig,
+  io: Io,
+  check: StageCheck,
+): Promise<void> {
   const [{ handOver }, { changeOfData }] = await Promise.all([
     import('../../peer/stages/handover.js'),
     import('../../peer/stages/other-data.js'),
   ])
   const change = await changeOfData(folder, genesis, data, { ...silentListener, found: checkReadable })
   if (change === null) return void io.stderr.write(unchanged)
+  await check(change.genesis)
   const next = await handOver(folder, genesis, change)
   const budget =
     (await endOfRun(folder)) === null
@@ -105,6 +115,7 @@ export async function beginNextStage<Options extends RunOptions & { readonly new
   { run, peers }: SwarmFile,
   options: Options,
   io: Io,
+  check: StageCheck,
 ): Promise<Options | null> {
   const genesis = await loadGenesis(runPaths(folder).genesis)
   // Reading the ledger takes a pass over the snapshot, which an ordinary resume can do without.
@@ -114,7 +125,7 @@ export async function beginNextStage<Options extends RunOptions & { readonly new
   const ledger = canStartOver(genesis) ? await founderLedger(folder, genesis, peers[0].name) : null
   if (ledger?.finished?.ok !== true) {
     // An unfinished run may be going on elsewhere, so a file that has changed by accident must not end it.
-    if (options.newData) await handOverToNewData(folder, genesis, dataAsked(genesis, run, options), io)
+    if (options.newData) await handOverToNewData(folder, genesis, dataAsked(genesis, run, options), io, check)
     return null
   }
   if (!(await hasNewData(folder, genesis, run, options))) {

@@ -6,6 +6,7 @@ import { withStoredFiles } from '../../peer/join/stored-files.js'
 import { isReadyMadeEnd } from '../../peer/options/swarm-source.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import { assignment } from '../../protocol/swarmfile/assignments.js'
+import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { namedLimits } from '../../protocol/swarmfile/stop-schema.js'
@@ -17,6 +18,7 @@ import { namedLimits } from '../../protocol/swarmfile/stop-schema.js'
  * @param typed assignments from this command line, without those stored in the folder
  * @param tell receives a note if a file in the folder replaces the user's
  * @param remedy says how to get a change that the run cannot take
+ * @param next the genesis of a stage that the folder does not have yet
  */
 export async function withStoredRun(
   read: SwarmFile,
@@ -25,12 +27,13 @@ export async function withStoredRun(
   typed: readonly string[],
   tell: (text: string) => void = () => {},
   remedy?: () => string,
+  next?: Genesis,
 ): Promise<Resumed> {
   const withRun = (run: RunConfig) => ({
     ...read,
     run: { ...run, data: { ...run.data, corpus: corpus ?? run.data.corpus } },
   })
-  const genesis = folder === null ? null : await loadGenesis(runPaths(folder).genesis)
+  const genesis = folder === null ? null : (next ?? (await loadGenesis(runPaths(folder).genesis)))
   if (folder === null || genesis === null) return { swarm: withRun(read.run), note: null }
   return withOriginalConfig(
     genesis,
