@@ -103,7 +103,9 @@ async function resultOf(folder: string, peers: readonly LocalPeerFolder[]) {
   return {
     model: genesis === null ? undefined : modelName(genesis.run, genesis.base?.name),
     version: Math.max(version, ...peers.map(({ status }) => status?.version ?? 0)),
-    firstLoss: best?.firstLoss ?? validation.find((one) => one.version === 0)?.loss,
+    // A stage that was handed over is validated on other data than version 0 was.
+    firstLoss:
+      best?.firstLoss ?? (genesis?.handover ? undefined : validation.find((one) => one.version === 0)?.loss),
     loss: result?.loss,
     accuracy: exact ? exact.right / exact.of : classified?.accuracy,
     exact: exact ?? classified?.exact,

@@ -72,6 +72,12 @@ describe('A run on a mixture', () => {
     const { stdout, stderr } = await place.run(...other, '--new-data', '--stop-after', '4')
     assert.match(stderr, /as stage 2, but it had finished/)
     assert.match(stdout, /version 4 of 4/)
+    const [, first] = /"type":"validated","version":0,"loss":([\d.]+)/.exec(read('run', 'events.jsonl'))!
+    assert.doesNotMatch(stdout, new RegExp(`validation loss +${Number(first).toFixed(3)}`))
+    assert.match(stdout, /validation loss +[\d.]+ -> /)
+    const listed = (await works('runs')).stdout
+    assert.match(listed, /mixed/)
+    assert.doesNotMatch(listed, /mixed.* -> /)
   })
 
   it('refuses to go back to a checkpoint, and gives the command that starts from it', async () => {

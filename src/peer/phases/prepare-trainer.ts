@@ -188,6 +188,7 @@ function reportStart(peer: PeerWithStores, parameters: number): void {
     ...(pretrained?.name !== undefined && { base: pretrained.name }),
     ...(isContinuation(effectiveGenesis) && {
       stage: stageOf(effectiveGenesis),
+      fromVersion: effectiveGenesis.handover?.version,
       ...(!mayBeSeen && { isValidationUnseen: true }),
     }),
     ...(validates && { validates }),

@@ -77,6 +77,8 @@ export type Report =
       readonly base?: string
       /** Absent in the first stage. */
       readonly stage?: number
+      /** The version from which the stage goes on, unless it starts over. */
+      readonly fromVersion?: number
       /** Set if no earlier stage has trained on this stage's validation set. */
       readonly isValidationUnseen?: true
       /** How much of the validation set each validation measures. */

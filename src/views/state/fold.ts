@@ -113,6 +113,7 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
         run: record.run,
         config: record.config as RunConfig,
         base: record.base,
+        fromVersion: record.fromVersion,
         ...(record.stage && { stage: record.stage, isValidationUnseen: record.isValidationUnseen }),
         ...(record.validates && {
           validates: {

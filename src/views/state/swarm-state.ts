@@ -27,6 +27,8 @@ export interface SwarmState {
   readonly base?: string
   /** Absent in the first stage. */
   readonly stage?: number
+  /** The version from which the stage goes on, unless it starts over. */
+  readonly fromVersion?: number
   /** Whether no earlier stage has trained on this stage's validation set. */
   readonly isValidationUnseen?: boolean
   readonly parameters: number | null

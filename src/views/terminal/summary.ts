@@ -43,7 +43,8 @@ export interface SummaryOptions {
 }
 
 /** The lines of the summary. For a run that was cut short, unknown facts are left out. */
-export function summaryLines(state: SwarmState, options: SummaryOptions): string[] {
+export function summaryLines(ofRun: SwarmState, options: SummaryOptions): string[] {
+  const state = withLossesOfStage(ofRun)
   const { columns, colors, folder, next } = options
   const checkpoint = state.best?.isResult ? state.best.path : state.checkpoint
   const facts = [
@@ -83,6 +84,13 @@ export function summaryLines(state: SwarmState, options: SummaryOptions): string
     ...sampleLines(state, columns, colors),
     ...next.flatMap((command, at) => [`${at === 0 ? 'next:' : '     '} ${command}`]),
   ]
+}
+
+/** Earlier stages were validated on other data, so their losses cannot be compared with this one's. */
+function withLossesOfStage(state: SwarmState): SwarmState {
+  const { fromVersion = -1, validation, best } = state
+  const isOwn = ({ version }: { readonly version: number }) => version > fromVersion
+  return { ...state, validation: validation.filter(isOwn), best: best && isOwn(best) ? best : null }
 }
 
 function lossFacts(state: SwarmState, colors: Colors): string[][] {
