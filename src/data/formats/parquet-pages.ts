@@ -132,13 +132,20 @@ export class ColumnPages {
   /** Fetches the next header together with a page, to save a request. */
   async #bytes(start: number, end: number, ahead = headerBytes): Promise<Uint8Array> {
     if (!(this.#start <= start && start < end && end <= this.#end)) throw new Error('a page is out of place')
-    const { start: before, bytes } = this.#fetched
-    if (start < before || end > before + bytes.length) {
-      const isWhole = this.#end - this.#start <= smallBytes || sum(this.#counts) === 1
-      const [from, to] = isWhole ? [this.#start, this.#end] : [start, Math.min(this.#end, end + ahead)]
-      const known = bytes.subarray(from < before ? bytes.length : from - before)
-      this.#fetched = { start: from, bytes: Buffer.concat([known, await this.read(from + known.length, to)]) }
+    let { start: from, bytes } = this.#fetched
+    const isWhole = this.#end - this.#start <= smallBytes || sum(this.#counts) === 1
+    if (start < from || end > from + bytes.length) {
+      const [first, last] = isWhole ? [this.#start, this.#end] : [start, Math.min(this.#end, end + ahead)]
+      const known = bytes.subarray(first < from ? bytes.length : first - from)
+      const rest = await this.read(first + known.length, last)
+      ;[from, bytes] = [first, known.length > 0 ? Buffer.concat([known, rest]) : rest]
+      // Many files are open at once, so a page is not kept beside its values.
+      const kept = isWhole || ahead === 0 ? from : end
+      this.#fetched = {
+        start: kept,
+        bytes: kept === from ? bytes : new Uint8Array(bytes.subarray(kept - from)),
+      }
     }
-    return this.#fetched.bytes.subarray(start - this.#fetched.start, end - this.#fetched.start)
+    return bytes.subarray(start - from, end - from)
   }
 }
