@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { peerPaths } from '../../src/peer/store/run-paths.js'
 import { parseGenesis } from '../../src/protocol/swarmfile/genesis.js'
 import { documents, jsonLines } from '../data/stream/streams.js'
+import { chatModel, saveModel } from '../peer/pretrained/model-folder.js'
 import { withOwnCache } from '../support/own-cache.js'
 import { Workplace } from './processes.js'
 
@@ -69,6 +70,42 @@ describe('A stream with a changed file', function () {
     writeFileSync(at('a.jsonl'), edited)
     await place.succeed(...(await refused(resume('small', 3), /a\.jsonl differs/)))
     assert.equal(stageOf('small'), 2)
+  })
+
+  it('takes an added file into a finished fine-tune only with --new-data', async () => {
+    await saveModel(at('model'), chatModel)
+    const chats = (word: string) =>
+      Array.from({ length: 200 }, (_, i) =>
+        JSON.stringify({ prompt: `${word} ${i}?`, completion: 'ooo' }),
+      ).join('\n')
+    mkdirSync(at('chats'))
+    writeFileSync(at('chats', 'a.jsonl'), chats('Bird'))
+    const set = ['stop.versions=1', 'localSteps=2', 'data.tokens=5000', 'inner.replay=0'].flatMap((one) => [
+      '--set',
+      `run.${one}`,
+    ])
+    await place.succeed(
+      'up',
+      'solo',
+      '--from',
+      'model',
+      '--corpus',
+      'chats',
+      '--out',
+      'tuned',
+      '--threads',
+      '1',
+      '--listen',
+      '127.0.0.1',
+      ...set,
+    )
+    const again = ['up', '--resume', '--out', 'tuned']
+    assert.match((await place.run(...again, '--new-data')).stderr, /has not changed/)
+    writeFileSync(at('chats', 'b.jsonl'), chats('Swan'))
+    await place.succeed(...again)
+    assert.equal(stageOf('tuned'), undefined)
+    await place.succeed(...again, '--new-data')
+    assert.equal(stageOf('tuned'), 2)
   })
 
   it('is noticed by its time if the dataset has over 1 GiB', async () => {

@@ -32,6 +32,8 @@ import type { RunOptions } from '../options/run-options.js'
 import { logOwnerOf } from '../recovery-target.js'
 import { endOfRun } from '../supervisor/previous-events.js'
 
+type StageOptions = RunOptions & { readonly newData?: true }
+
 /** The founder's ledger; null unless the founder is in this folder, and stopped. Damage is left to the peer, which may recover. */
 async function founderLedger(
   folder: string,
@@ -50,7 +52,7 @@ function dataAsked({ run: { data } }: Genesis, run: RunConfig, { corpus }: RunOp
   return { ...layout, corpus: corpus ?? run.data.corpus }
 }
 
-async function hasNewData(folder: string, genesis: Genesis, run: RunConfig, options: RunOptions) {
+async function hasNewData(folder: string, genesis: Genesis, run: RunConfig, options: StageOptions) {
   const asked = dataAsked(genesis, run, options)
   const { corpus } = asked
   const { data } = genesis.run
@@ -60,7 +62,10 @@ async function hasNewData(folder: string, genesis: Genesis, run: RunConfig, opti
   if (!isLocalCorpus(corpus)) return false
   if (genesis.data.stream !== undefined) {
     const { hasStoredSources } = await import('../../peer/dataset/stream/known-stream.js')
-    return hasOtherSplits || !(await hasStoredSources(runPaths(folder), corpus))
+    if (hasOtherSplits || !(await hasStoredSources(runPaths(folder), corpus))) return true
+    // A stream ignores added files unless it is asked to take them.
+    const { changeOfData } = await import('../../peer/stages/other-data.js')
+    return options.newData === true && (await changeOfData(folder, genesis, asked, silentListener)) !== null
   }
   const { hasOtherTokens } = await import('../../peer/upgrade/tokens.js')
   return hasOtherTokens(folder, genesis, asked)
@@ -109,7 +114,7 @@ export const ofEarlierModel = sets('run.warmStart', 'run.data.tokenizer')
  *
  * @returns the options that found the next stage; null if the folder is to be resumed
  */
-export async function beginNextStage<Options extends RunOptions & { readonly newData?: true }>(
+export async function beginNextStage<Options extends StageOptions>(
   folder: string,
   document: SwarmDocument,
   { run, peers }: SwarmFile,
