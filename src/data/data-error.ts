@@ -29,7 +29,7 @@ export class NotOnHub extends Outage {}
 
 /** Whether an error is the fault of a file's content, and so recurs on every machine. */
 export const isDamage = (error: unknown): error is UserError =>
-  error instanceof UserError && !(error instanceof Outage)
+  error instanceof UserError && error.kind === 'data' && !(error instanceof Outage)
 
 /** The entry for a file that is skipped. It leaves the path out of the reason, so that equal reasons are listed together. */
 export const skippedFor = ({ message, remedy }: UserError, path: string, bytes?: number): LeftOut => ({

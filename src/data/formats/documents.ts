@@ -1,12 +1,11 @@
 // Reads the documents of a file in any supported format.
-import { UserError } from '../../base/user-error.js'
 import type { ColumnPair } from '../../protocol/ports/corpus-summary.js'
 import type { LearnedLayout } from '../../protocol/swarmfile/data-layout.js'
 import { UnusableConversation } from '../chat/conversation.js'
 import { conversationsOfChat } from '../chat/whatsapp.js'
 import type { DataFile, FileFormat } from '../corpus/data-file.js'
 import { CorpusStats } from '../corpus/stats.js'
-import { dataError, emptyCorpusError, MissingColumn, noTextIn, skippedFor } from '../data-error.js'
+import { dataError, emptyCorpusError, isDamage, MissingColumn, noTextIn, skippedFor } from '../data-error.js'
 import { textsOfDocument } from '../documents/read.js'
 import { mentionsEndToken } from '../tokenizers/special-tokens.js'
 import type { Tokenizer } from '../tokenizers/tokenizer.js'
@@ -75,7 +74,7 @@ export async function* documentsOf(file: DataFile, reading: Reading): DocumentSt
   } catch (error) {
     // A file that is still being written may end in the middle of a line or character.
     if (since() !== 'same') throw unfinished(file)
-    if (hasBegun || !file.isOptional || !(error instanceof UserError) || error.kind !== 'data') throw error
+    if (hasBegun || !file.isOptional || !isDamage(error)) throw error
     reading.found?.skip(skippedFor(error, file.name, file.bytes))
   }
   if (since() === 'changed') throw unfinished(file)
