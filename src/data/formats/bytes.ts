@@ -62,7 +62,10 @@ async function* gunzipped(name: string, bytes: ByteStream, chunkSize: number): B
   try {
     yield* unpacked
   } catch (error) {
-    throw isZlibError(error) ? brokenPacking(name, 'gzip', (error as Error).message) : error
+    if (!isZlibError(error)) throw error
+    // How much is still buffered depends on the reader's pace, so dropping it would give each machine another text.
+    if (unpacked.readableLength > 0) yield unpacked.read()
+    throw brokenPacking(name, 'gzip', (error as Error).message)
   }
 }
 

@@ -3,7 +3,8 @@
 import { markedEncoding } from '../../base/node/text-encoding.js'
 import type { DataFile, FileFormat } from '../corpus/data-file.js'
 import type { CorpusSource } from '../corpus/source.js'
-import { type ByteStream, compressionOf, decompressed } from '../formats/bytes.js'
+import { isDamage } from '../data-error.js'
+import { type ByteStream, compressionOf, continued, decompressed } from '../formats/bytes.js'
 import { formatOf, isLineBased } from '../formats/detect-format.js'
 import type { DocumentStream } from '../formats/document.js'
 import type { Reading } from '../formats/documents.js'
@@ -104,8 +105,7 @@ export function pieceReader({ tokenizer, reading, documents, ids }: SourceReadin
     else {
       const start = isCompressed ? 0 : Math.max(0, part.from - 1)
       const bytes = start === 0 ? file.stream!() : inSlices(bytesFrom(file, start))
-      const stream = () => linesOf(bytes, start, part, isText, edges)
-      found = read({ ...file, from: part.from, stream })
+      found = pastFaults({ ...file, from: part.from }, linesOf(bytes, start, part, isText, edges), read)
     }
     yield* isText ? piecesOfText(found, edges) : piecesOfRecords(found)
   }
@@ -117,6 +117,23 @@ async function* inOnePart(file: DataFile, { from, wants }: FilePart, read: Read)
   if (from === 0 && !wants(0)) return
   if (from === 0) yield* read(file)
   wants(file.bytes)
+}
+
+/** After a fault it goes on with the next slice of lines. @throws UserError for the first fault, at the end */
+async function* pastFaults(file: DataFile, lines: ByteStream, read: Read): DocumentStream {
+  let fault: Error | undefined
+  /** A reader that fails closes only this. */
+  async function* others() {
+    for (let next = await lines.next(); !next.done; next = await lines.next()) yield next.value
+  }
+  for await (const first of lines)
+    try {
+      yield* read({ ...file, stream: () => continued(first, others()) })
+    } catch (error) {
+      if (!isDamage(error)) throw error
+      fault ??= error
+    }
+  if (fault !== undefined) throw fault
 }
 
 /** The place of a document is how far its file had been read for the one before it. */
@@ -163,9 +180,10 @@ async function* linesOf(
   if (from === 0 && !wants(0)) return
   let [offset, rest]: [number, Uint8Array] = [start, new Uint8Array()]
   let hasBegun = from === 0
-  /** Passes on the wanted bytes of `rest`, but keeps its last ones. */
+  /** Passes on the wanted bytes of `rest`, but keeps its last ones, if possible from the start of a line. */
   function* upTo(kept: number): Generator<Uint8Array> {
-    let [begin, end] = [0, Math.max(0, rest.length - kept)]
+    const ready = rest.subarray(0, Math.max(0, rest.length - kept))
+    let [begin, end] = [0, (kept > 0 && ready.lastIndexOf(0x0a) + 1) || ready.length]
     const after = (at: number) => rest.indexOf(0x0a, at) + 1
     for (let at = after(Math.max(0, from - 1 - offset)); at > 0 && at <= end; at = after(at)) {
       if (at === rest.length || (isText && !beginsPiece(rest, at))) continue
