@@ -27,8 +27,8 @@ const spread = <Item>(items: readonly Item[], most: number): Item[] =>
   items.filter((_, i) => i % Math.ceil(items.length / most) === 0)
 
 export class SourceSampler {
-  /** Those of the files that are skipped. */
-  readonly faults: UserError[] = []
+  /** The first of each file that is skipped. */
+  readonly faults = new Map<string, UserError>()
   readonly #opened = new Map<ListedFile, DataFile>()
   readonly #unpacked = new Map<ListedFile, Unpacked>()
   readonly #pieces: ReadPieces
@@ -107,14 +107,17 @@ export class SourceSampler {
       const opened = this.#opened.get(file)!
       const progress = (share: number) => this.options.progress?.((done + share * file.bytes) / total)
       const cached = await unpacked(opened, this.#quietly, this.options.cache, progress)
-      if (cached.damage !== undefined) this.#skip(opened, cached.damage)
+      if (cached.damage !== undefined) this.#skip(opened, cached.damage, cached.length === 0)
       this.#unpacked.set(Object.assign(file, { access: 'unpacked', length: cached.length }), cached)
       done += file.bytes
     }
   }
 
-  #skip({ name, bytes }: DataFile, error: UserError): void {
-    this.faults.push(error)
-    this.found.skip({ ...skippedFor(error, name, bytes), inPart: true })
+  #skip({ name, bytes, isOptional }: DataFile, error: UserError, isEmpty = false): void {
+    if (!this.faults.has(name)) this.faults.set(name, error)
+    this.found.skip({
+      ...skippedFor(this.faults.get(name)!, name, bytes),
+      ...(!(isOptional && isEmpty) && { inPart: true }),
+    })
   }
 }

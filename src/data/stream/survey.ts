@@ -83,7 +83,7 @@ async function surveySource(source: FoundSource, share: number, options: SurveyO
   const width = holdsOwn ? heldBytes * Math.min(mostChoice, 1 / heldOut) : 2 * sampleBytes
   const train = await sampler.sample(files.train, width)
   if (train.windows.every(({ pieces }) => pieces.length === 0))
-    throw mostTelling(sampler.faults) ?? withoutText(corpus, found)
+    throw mostTelling([...sampler.faults.values()]) ?? withoutText(corpus, found)
   const windows = measuredWindows(train, tokenize)
 
   const longestDocument = (heldOut * train.length) / windowCount

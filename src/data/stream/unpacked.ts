@@ -10,7 +10,7 @@ import { Packr } from 'msgpackr'
 import type { UserError } from '../../base/user-error.js'
 import type { DataFile } from '../corpus/data-file.js'
 import { dataError, isDamage, Outage } from '../data-error.js'
-import type { FilePart } from '../formats/file-part.js'
+import { type FilePart, wholeFile } from '../formats/file-part.js'
 import { countUpTo } from '../tokenizers/tokenize.js'
 import type { ReadPieces } from './file-pieces.js'
 import type { Piece, Pieces } from './pieces.js'
@@ -31,25 +31,7 @@ const frames = { bytes: 2 ** 14, most: 2 ** 16 }
 const packr = new Packr()
 const deflate = promisify(deflateRaw)
 
-/** After a fault it goes on with the lines that follow, and skips more of them with each fault. */
-async function* readablePieces(file: DataFile, read: ReadPieces, index: Index): Pieces {
-  for (let [from, faults] = [0, 0]; ; from += 2 ** faults++) {
-    const begin = from
-    const wants = (place: number) => {
-      from = Math.max(from, place)
-      return true
-    }
-    try {
-      return yield* read(file, 'start', { from, wants })
-    } catch (error) {
-      if (!isDamage(error)) throw error
-      index.damage ??= { message: error.message, remedy: error.remedy }
-      if (from === begin) return
-    }
-  }
-}
-
-async function writePieces(path: string, file: DataFile, read: ReadPieces): Promise<void> {
+async function writePieces(path: string, file: DataFile, pieces: Pieces): Promise<void> {
   const index: Index = { places: [0], offsets: [0] }
   const target = await open(path, 'w')
   try {
@@ -66,15 +48,21 @@ async function writePieces(path: string, file: DataFile, read: ReadPieces): Prom
       written.catch(() => {})
       ;[frame, length] = [[], 0]
     }
-    for await (const piece of readablePieces(file, read, index)) {
-      frame.push(piece)
-      length += piece.bytes.length
-      if (length >= Math.max(frames.bytes, file.bytes / frames.most)) await flush()
+    try {
+      for await (const piece of pieces) {
+        frame.push(piece)
+        length += piece.bytes.length
+        if (length >= Math.max(frames.bytes, file.bytes / frames.most)) await flush()
+      }
+    } catch (error) {
+      if (!isDamage(error)) throw error
+      index.damage = { message: error.message, remedy: error.remedy }
     }
     await flush()
     await written
     await target.appendFile(packr.pack(index))
     await target.appendFile(new Uint8Array(Float64Array.of(index.offsets.at(-1)!).buffer))
+    await target.sync()
   } finally {
     await target.close()
   }
@@ -87,7 +75,7 @@ export interface Unpacked {
   readonly piecesOf: (part: FilePart) => Pieces
 }
 
-/** @param progress receives the share of the file that has been read */
+/** @param progress receives the share of the file that has been read, and may throw to stop that */
 export async function unpacked(
   file: DataFile,
   read: ReadPieces,
@@ -95,18 +83,27 @@ export async function unpacked(
   progress: (share: number) => void,
 ): Promise<Unpacked> {
   let done = 0
+  /** An outage or a stop must not be cached, even if a parser takes it for a fault of the file. */
+  let failure: Error | undefined
   const watched: DataFile = {
     ...file,
-    read: (start, end) => {
-      done += end - start
-      progress(Math.min(1, done / file.bytes))
-      // What this machine cannot get must not be cached as a fault of the file.
-      return file.read(start, end).catch((error) => {
-        throw isDamage(error) ? new Outage(error.message, error.remedy, error) : error
-      })
+    isOptional: false,
+    async read(start, end) {
+      try {
+        done += end - start
+        progress(Math.min(1, done / file.bytes))
+        return await file.read(start, end)
+      } catch (error) {
+        failure ??= isDamage(error) ? new Outage(error.message, error.remedy, error) : (error as Error)
+        throw failure
+      }
     },
   }
-  const cached = await cache(file, (path) => writePieces(path, watched, read))
+  const cached = await cache(file, async (path) => {
+    await writePieces(path, file, read(watched, 'start', wholeFile))
+    if (failure !== undefined) throw failure
+  })
+  progress(1)
   const end = cached.bytes - Float64Array.BYTES_PER_ELEMENT
   const [begin] = new Float64Array(new Uint8Array(await cached.read(end, cached.bytes)).buffer)
   const { places, offsets, damage }: Index = packr.unpack(await cached.read(begin, end))

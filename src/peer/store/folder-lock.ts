@@ -104,7 +104,8 @@ export async function tryLock(lockPath: string, joins?: JoinRequest): Promise<Fo
     host: hostname(),
     joins,
   }
-  const text = JSON.stringify(own)
+  // If the file is deleted, this process may take the lock again, and its first holder must not release that.
+  const text = JSON.stringify({ ...own, id: crypto.randomUUID() })
   const bytes = new TextEncoder().encode(text)
   let wasTakenOver = false
   while (!(await createFileOnce(lockPath, bytes))) {

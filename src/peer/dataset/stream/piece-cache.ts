@@ -6,9 +6,8 @@ import { basename, join } from 'node:path'
 import { contentName } from '../../../base/node/content-name.js'
 import { closeToOthers } from '../../../base/node/owner-only.js'
 import { moveFile } from '../../../base/node/write-aside.js'
-import { UserError } from '../../../base/user-error.js'
 import { localFile } from '../../../data/corpus/data-file.js'
-import { Outage } from '../../../data/data-error.js'
+import { isDamage, Outage } from '../../../data/data-error.js'
 import { readerStamp } from '../../../data/manifest.js'
 import type { PieceCache } from '../../../data/stream/unpacked.js'
 import type { Tokenizer } from '../../../data/tokenizers/tokenizer.js'
@@ -24,11 +23,10 @@ export function pieceCache(folder: string, data: Layout, tokenizer: Tokenizer): 
   const { template, classes } = data
   const reading = [readerStamp, layoutOf(data), template, classes, tokenizer.name, tokenizer.endOfText]
   return async ({ name, bytes, stamp, digest, member, sheet }, write) => {
-    const key = canonicalJson([basename(name), bytes, stamp ?? digest, member, sheet, reading])
+    const key = canonicalJson([sheet ?? basename(name), bytes, stamp ?? digest, member, reading])
     const path = join(folder, `${contentName(Buffer.from(key)).slice(0, 32)}.pieces`)
     const isThere = () => stat(path).then(Boolean, () => false)
-    /** The folder may be deleted at any time, even while the file is written. */
-    const made = async (): Promise<void> => {
+    const make = async (): Promise<void> => {
       await mkdir(folder, { recursive: true })
       closeToOthers(folder)
       const release = await waitForLock(`${path}.lock`)
@@ -37,23 +35,27 @@ export function pieceCache(folder: string, data: Layout, tokenizer: Tokenizer): 
         if (await isThere()) return await utimes(path, new Date(), new Date())
         await removeOld(folder, path)
         await write(unfinished)
-        return await moveFile(unfinished, path)
-      } catch (error) {
-        const { code, message } = error as NodeJS.ErrnoException
-        if (error instanceof UserError || code === undefined) throw error
-        const remedy =
-          'make room there for about the size of the file, or put the run on another disk with --out'
-        if (code !== 'ENOENT')
-          throw new Outage(`${name} cannot be unpacked into ${folder}: ${message}`, remedy)
+        await moveFile(unfinished, path)
       } finally {
-        await rm(unfinished, { force: true })
-        await release()
+        await rm(unfinished, { force: true }).finally(release)
       }
-      return made()
     }
-    await made()
-    const cached = await localFile(path)
-    const again = (start: number, end: number) => made().then(() => cached.read(start, end))
+    /** The folder may be deleted at any time, even while the file is written. Its faults are no damage of the dataset. */
+    const onceMade = async <Result>(use: () => Promise<Result>): Promise<Result> => {
+      try {
+        return await make().then(use)
+      } catch (error) {
+        const { code, syscall, message } = ((error as Error).cause ?? error) as NodeJS.ErrnoException
+        if (error instanceof Outage || (syscall === undefined && !isDamage(error))) throw error
+        if (code === 'ENOENT' && syscall !== 'mkdir') return onceMade(use)
+        throw new Outage(
+          `${name} cannot be unpacked into ${folder}: ${message}`,
+          'make sure that this folder can be written to and has room for about the size of the file, or put the run on another disk with --out',
+        )
+      }
+    }
+    const cached = await onceMade(() => localFile(path))
+    const again = (start: number, end: number) => onceMade(() => cached.read(start, end))
     return { ...cached, read: (start, end) => cached.read(start, end).catch(() => again(start, end)) }
   }
 }
