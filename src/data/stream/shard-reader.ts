@@ -93,6 +93,17 @@ class Lane {
 const placesOfSource = 2 + 3 * lanes
 /** Lanes with the same lead take their turns this far apart, so that even the first few are spread over the source. */
 const stride = 9
+const inTurns = <Item>(all: readonly Item[]): Item[] => all.map((_, i) => all[(i * stride) % lanes])
+
+/** A source's part of a cursor that stands before the first unread section of each lane. */
+export const placesAfter = (all: readonly (readonly Section[])[], wasRead: (section: Section) => boolean) => [
+  ...[0, 0],
+  ...inTurns(all).flatMap((lane) => [
+    (lane.findIndex((one) => !wasRead(one)) + 1 || lane.length + 1) - 1,
+    0,
+    0,
+  ]),
+]
 
 class SourceReader {
   /** How often it has come to the end of a shard's sections. */
@@ -145,10 +156,9 @@ class SourceReader {
 
   #lanesAt(places: readonly number[]): Lane[] {
     const { sections } = this.source
-    const own = sections[(this.shard + this.passes) % sections.length]
-    return own.map((_, i) => {
+    return inTurns(sections[(this.shard + this.passes) % sections.length]).map((own, i) => {
       const [section = 0, passages = 0, lead = 0] = places.slice(3 * i)
-      return new Lane(this.source, own[(i * stride) % lanes], [section, passages], lead)
+      return new Lane(this.source, own, [section, passages], lead)
     })
   }
 

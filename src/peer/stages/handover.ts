@@ -8,7 +8,7 @@ import { isArray } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import { keyPairOfIdentity } from '../../network/admission/signatures.js'
 import { handedOver, onOtherTokens, ruleOnResuming } from '../../protocol/core/ledger/handover.js'
-import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
+import { consumedSteps, type LedgerState } from '../../protocol/core/ledger/ledger.js'
 import { epochsAfter } from '../../protocol/recipe/epochs.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
@@ -36,6 +36,8 @@ export interface StageChange {
   readonly genesis: Genesis
   /** Set if the stage has other tokens. */
   readonly dataset?: Dataset
+  /** Where the shards of its stream begin, given the most tokens that one of them has read. */
+  readonly places?: (read: number) => readonly (readonly number[])[]
 }
 
 /** The founder's name and key, if it is among the peers of a folder. */
@@ -99,7 +101,7 @@ async function nextStage(
   folder: string,
   previous: Genesis,
   last: LedgerState,
-  { genesis: changed, dataset }: StageChange,
+  { genesis: changed, dataset, places }: StageChange,
 ): Promise<{ genesis: Genesis; ledger: LedgerState }> {
   const ledger = handedOver(last, previous.founder)
   const { version, steps } = ledger
@@ -121,8 +123,9 @@ async function nextStage(
   const tokens = stop.tokens && Math.round(stop.tokens + steps * (is.tokensPerStep - was.tokensPerStep))
   const { stream, packing } = changed.data
   const blockRows = stream && stream.blockTokens / (packing?.context ?? is.model.predictions)
+  const begins = places?.(Math.max(...ledger.shards.map(consumedSteps)) * was.tokensPerStep)
   return {
-    ledger: onOtherTokens(ledger, is.shardSizes, blockRows && blockRows / changed.run.inner.batch),
+    ledger: onOtherTokens(ledger, is.shardSizes, blockRows && blockRows / changed.run.inner.batch, begins),
     genesis: begun(
       { epochsFrom: steps - epochsAfter(steps, was.epochPlan!) * is.epochPlan!.steps },
       { ...stop, ...(tokens && { tokens }) },

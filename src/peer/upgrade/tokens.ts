@@ -22,6 +22,7 @@ import type { StageChange } from '../stages/handover.js'
 import { changeOfData } from '../stages/other-data.js'
 import { writeFileAtomically } from '../store/atomic.js'
 import { runPaths, textsBeside } from '../store/run-paths.js'
+import { afterReadBeginnings } from './read-beginnings.js'
 
 /** Records that this release's reader has given the run its tokens, so a later difference is one of the files. */
 const checkedPath = (folder: string): string => join(folder, `.reader-${readerStamp}`)
@@ -51,7 +52,11 @@ export async function changeOfReader(
   const quiet = { ...listener, warn: () => {}, found: (look: CorpusSummary) => looks.push(look) }
   const change = await changeOfData(folder, genesis, data, quiet)
   if (change === null) await writeFileAtomically(checkedPath(folder), [])
-  if (change === null || (await areSameFiles(folder, looks[0])) !== false) return change
+  if (change === null) return null
+  const { stream, manifest } = change.dataset!
+  const places = (read: number) => afterReadBeginnings(stream!.fileList, manifest.stream!.tokens, read)
+  if ((await areSameFiles(folder, looks[0])) !== false)
+    return stream && hasOldCursors(genesis) ? { ...change, places } : change
   throw new UserError(
     'data',
     `${basename(data.corpus)} has other files than the run began with`,

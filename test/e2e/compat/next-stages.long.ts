@@ -92,6 +92,15 @@ describe('A stored run that goes on as its next stage', () => {
     assert.ok(tokens >= 120_000 && tokens < 125_000, `${tokens} tokens`)
   })
 
+  it('was streamed, and goes on with its state and the rest of its budget', async () => {
+    const stored = parsed(readFileSync(at('stream', 'events.jsonl'), 'utf8'))
+    const records = parsed(await place.succeed(...resume('stream', writeTexts(place.folder)), '--json'))
+    assert.match(notesIn(records).join('\n'), /^This release reads [^\n]* as stage 2[^\n]*$/)
+    assert.equal(recordsOf(records, 'digest')[0].stateDigest, recordsOf(stored, 'digest').at(-1)!.stateDigest)
+    const [{ tokens }] = recordsOf(records, 'run-finished')
+    assert.ok(tokens >= 60_000 && tokens < 65_000, `${tokens} tokens`)
+  })
+
   it('does not take files that have changed for its own, unless it is told to', async () => {
     renameSync(writeTexts(place.folder), at('other'))
     appendFileSync(at('other', 'part-00.txt'), 'The end.')

@@ -43,17 +43,19 @@ export function handedOver(last: LedgerState, founder: PeerId): LedgerState {
  * Puts a stage on other tokens. Its shards keep their positions, because the learning rate follows from those. Losses on
  * another validation set cannot be compared, so the earlier ones are forgotten.
  *
- * @param blockSteps the steps in a block, if the tokens are streamed. Each shard then reads from its beginning.
+ * @param blockSteps the steps in a block, if the tokens are streamed
+ * @param places where each shard then goes on in the files; by default at their beginning
  */
 export function onOtherTokens(
   ledger: LedgerState,
   sizes: readonly number[],
   blockSteps?: number,
+  places: readonly (readonly number[])[] = [],
 ): LedgerState {
   const consumed = ledger.shards.map(consumedSteps)
   const shards = sizes.map((size, i): Shard => {
     const reserved = Math.ceil(consumed.length === sizes.length ? consumed[i] : sum(consumed) / sizes.length)
-    const cursor = blockSteps && { block: Math.floor(reserved / blockSteps), places: [] }
+    const cursor = blockSteps && { block: Math.floor(reserved / blockSteps), places: places[i] ?? [] }
     return { size, reserved, returned: [], ...(cursor && { cursor }) }
   })
   const validation = { first: null, last: null }
