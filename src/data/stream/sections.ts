@@ -49,7 +49,6 @@ export function sectionsOf(source: Source, { seed, shards }: Omit<FileList, 'sou
   const { length: files } = source.files
   const first = Math.min(unit, sectionBytes.firstInOrder * Math.max(1, files / shards / 2))
   const skipped = Math.max(1, Math.min(256 / files, mostSkipped))
-  const cells = Math.max(1, Math.floor(Math.max(files, total / unit) / shards / lanes))
 
   const timed = Array.from({ length: shards }, () =>
     Array.from({ length: lanes }, (): (Section & { time: number })[] => []),
@@ -59,12 +58,12 @@ export function sectionsOf(source: Source, { seed, shards }: Omit<FileList, 'sou
     const length = lengthOf(file, source)
     const isInOrder = isReadInOrder(file)
     const starts = isInOrder ? growingStarts(file, length, first, skipped) : equalStarts(length, unit)
+    // Each cell of a lane has about one of the sections with which a shard can begin.
+    const cells = Math.floor((isInOrder ? files : Math.max(files, total / unit)) / shards / lanes)
     for (const [turn, from] of starts.entries()) {
       const end = starts[turn + 1] ?? length
       const inLanes = (lanes * (offset + (isInOrder ? length : from + end) / 2)) / (total + 1)
-      const own = isInOrder ? rank : rank + turn
-      // The second term keeps a shard from always getting the same part of equally long files.
-      const shard = (rank + turn + Math.floor(own / shards) + hash32(seed, stream.sections)) % shards
+      const shard = (rank + turn + hash32(seed, stream.sections)) % shards
       const chance = uniform(seed, stream.sections, shard, Math.floor((inLanes % 1) * cells))
       const time = isInOrder ? (from + chance * (end - from)) / Math.max(1, length) : chance
       const to = starts[turn + 1] ?? Number.POSITIVE_INFINITY
