@@ -10,6 +10,7 @@ import { assembleNested } from 'hyparquet/src/assemble.js'
 import { DEFAULT_PARSERS } from 'hyparquet/src/convert.js'
 import { getTreePath } from 'hyparquet/src/schema.js'
 import { compressors } from 'hyparquet-compressors'
+import { LRUCache } from 'lru-cache'
 import { sum } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
 import type { DataFile } from '../corpus/data-file.js'
@@ -26,18 +27,26 @@ interface ParquetFile extends Pick<DataFile, 'name' | 'bytes' | 'read'> {
   readonly metadata: FileMetaData
 }
 
+/** A stream enters the same files again and again, and a footer may have megabytes. */
+const footers = new LRUCache<string, { tail: Uint8Array; metadata: FileMetaData }>({ max: 24 })
+
 /** Reads the footer. @throws UserError */
 export async function openParquet(file: DataFile): Promise<ParquetFile> {
   const { name, bytes } = file
   const tailStart = Math.max(0, bytes - tailBytes)
-  const tail = await file.read(tailStart, bytes)
+  const version = file.stamp ?? file.digest
+  const known = footers.get(`${name} ${version}`)
+  const tail = known?.tail ?? (await file.read(tailStart, bytes))
   const read: DataFile['read'] = async (start, end) =>
     start < tailStart
       ? file.read(start, Math.min(end, bytes))
       : tail.subarray(start - tailStart, end - tailStart)
   const slice = async (start: number, end = bytes) => new Uint8Array(await read(start, end)).buffer
   try {
-    const metadata = await parquetMetadataAsync({ byteLength: bytes, slice }, { initialFetchSize: tailBytes })
+    const metadata =
+      known?.metadata ??
+      (await parquetMetadataAsync({ byteLength: bytes, slice }, { initialFetchSize: tailBytes }))
+    if (version !== undefined) footers.set(`${name} ${version}`, { tail, metadata })
     return { name, bytes, read, metadata }
   } catch (error) {
     throw damaged(name, error)

@@ -56,7 +56,9 @@ export function withKeptHead(file: DataFile): DataFile {
     head ??= file.read(0, Math.min(file.bytes, readBytes.first))
     return (await head).subarray(start, end)
   }
-  const stream = () => inSlices(decompressed(file.name, bytesFrom({ ...file, read }, 0), readBytes.first))
+  // A decoder takes several of its inputs in advance.
+  const packed = () => inSlices(bytesFrom({ ...file, read }, 0))
+  const stream = () => inSlices(decompressed(file.name, packed(), readBytes.first))
   return { ...file, read, stream }
 }
 

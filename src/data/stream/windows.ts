@@ -10,7 +10,7 @@ import { isReadInOrder, lengthOf } from './sections.js'
 
 /** A prime, so that the windows lie at different places within equally long files. */
 export const windowCount = 37
-const readAtOnce = 12
+const readAtOnce = 6
 /** A window of tiny documents ends early, as each takes time. */
 const mostPieces = 2 ** 13
 
@@ -47,6 +47,8 @@ export async function windowsOf({ files, read, enough, longestGrain, ...source }
   for (const file of files) offsets.push(offsets.at(-1)! + lengthOf(file, source))
   const stretch = offsets.at(-1)! / windowCount
   const width = Math.min(stretch, source.width)
+  // The rest of a long Parquet page is only counted.
+  const mostBytes = Math.max(source.width, 2 ** 20)
   let grain = 1
 
   async function windowIn(begin: number, end: number): Promise<Window> {
@@ -69,7 +71,7 @@ export async function windowsOf({ files, read, enough, longestGrain, ...source }
         return next - first < left && (isMoved || offsets[i] + next < end) && isOpen()
       }
       const isWhole = await read(file, { from, wants }, (piece) => {
-        pieces.push({ ...piece, hash: hashOf(piece) })
+        if (bytes < mostBytes) pieces.push({ ...piece, hash: hashOf(piece) })
         bytes += piece.bytes.length
       })
       const isLost = !isWhole && bytes === before
