@@ -6,6 +6,7 @@ import { deserializeError, type SerializedError } from '../../../base/serialized
 import { Outage } from '../../../data/data-error.js'
 import type { ReadBlock } from '../../../protocol/inner/token-feed.js'
 import type { ReaderNotice, ReaderService, ReaderSetup } from './reader-worker.js'
+import { resourceLimits } from './tokenizer-threads.js'
 
 /** A worker reads one shard, and so needs one reader. A peer that also reads for others gets up to this many. */
 const maxThreads = Math.min(8, Math.ceil(availableParallelism() / 2))
@@ -51,6 +52,7 @@ export class ReaderThreads {
       this.#threads[index] = new ServiceThread(new URL('./reader-worker.js', import.meta.url), {
         workerData: this.setup,
         deserialize,
+        resourceLimits,
         onNotice: (notice) => this.#hear(notice as ReaderNotice),
       })
     return this.#threads[index]

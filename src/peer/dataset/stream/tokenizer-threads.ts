@@ -9,34 +9,43 @@ import type { Tokenizer } from '../../../data/tokenizers/tokenizer.js'
 import type { DataConfig } from '../../../protocol/swarmfile/data-schema.js'
 import type { TokenizerService } from './tokenizer-worker.js'
 
-/** One thread parses documents about this many times as fast as it tokenizes them. */
-const maxThreads = Math.min(16, availableParallelism())
+/** More would wait for the one thread that parses the documents. */
+const mostThreads = 16
+/** If every other thread has this many passages, the reader's own takes the next. */
+const mostQueued = 3
+/** Short-lived strings would otherwise take 50 MB in each thread. */
+export const resourceLimits = { maxYoungGenerationSizeMb: 12 }
 /** The need is judged over this long, as every run waits for its first blocks. */
 const leastPeriod = { ms: 2_000, blocks: 6 }
 
 export class TokenizerThreads {
   readonly #threads: { readonly thread: ServiceThread<TokenizerService>; calls: number }[] = []
   /** Its blocks, those that training has waited for, and the time that their passages have taken. */
-  #period = { since: performance.now(), blocks: 0, awaited: 0, ms: 0 }
+  #period
 
   constructor(
     private readonly data: DataConfig,
     private readonly tokenizer: Tokenizer,
     private readonly isApart: boolean,
-  ) {}
+    private readonly most = Math.min(mostThreads, availableParallelism()),
+    private readonly now = () => performance.now(),
+  ) {
+    this.#period = { since: now(), blocks: 0, awaited: 0, ms: 0 }
+  }
 
   get count(): number {
-    return Math.max(1, this.#threads.length)
+    return 1 + this.#threads.length
   }
 
   readonly tokenize = async (passage: Passage): Promise<TokenArray> => {
     const [freest] = this.#threads.toSorted((a, b) => a.calls - b.calls)
-    const began = performance.now()
+    const began = this.now()
     const timed = (tokens: TokenArray) => {
-      this.#period.ms += performance.now() - began
+      this.#period.ms += this.now() - began
       return tokens
     }
-    if (freest === undefined) return timed(tokensOfPieces(passage, this.tokenizer, this.isApart))
+    if (freest === undefined || freest.calls >= mostQueued)
+      return timed(tokensOfPieces(passage, this.tokenizer, this.isApart))
     // A message would carry all of the buffer in which a piece lies.
     const copies = passage.map((piece) => ({ ...piece, bytes: new Uint8Array(piece.bytes) }))
     freest.calls++
@@ -44,16 +53,19 @@ export class TokenizerThreads {
   }
 
   /** Call this for each block. It doubles the threads if training often waits, unless the files are the reason. */
-  adapt(wasAwaited: boolean, now = performance.now()): void {
-    const period = this.#period
+  adapt(wasAwaited: boolean): void {
+    const [period, now] = [this.#period, this.now()]
     period.blocks++
     period.awaited += Number(wasAwaited)
     if (now - period.since < leastPeriod.ms || period.blocks < leastPeriod.blocks) return
     this.#period = { since: now, blocks: 0, awaited: 0, ms: 0 }
     const isBusy = period.ms > (this.count * (now - period.since)) / 2
-    if (!isBusy || 2 * period.awaited < period.blocks || maxThreads === 1) return
+    if (!isBusy || 2 * period.awaited < period.blocks) return
     const program = new URL('./tokenizer-worker.js', import.meta.url)
-    for (const wanted = Math.min(maxThreads, 2 * this.count); this.#threads.length < wanted; )
-      this.#threads.push({ thread: new ServiceThread(program, { workerData: this.data }), calls: 0 })
+    for (const wanted = Math.min(this.most, 2 * this.count); this.count < wanted; )
+      this.#threads.push({
+        thread: new ServiceThread(program, { workerData: this.data, resourceLimits }),
+        calls: 0,
+      })
   }
 }
