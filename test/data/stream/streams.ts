@@ -18,7 +18,8 @@ import { type Block, firstCursor } from '../../../src/protocol/inner/token-strea
 import type { Packing } from '../../../src/protocol/swarmfile/genesis.js'
 import { sourcesOf } from '../../../src/protocol/swarmfile/mixture.js'
 
-let cacheFolder = ''
+/** The folder for the caches of the running test. */
+export let cacheFolder = ''
 
 /** Gives each test an empty folder, and returns a function that writes files there. Call this in a `describe`. */
 export function datasetFolder(): (files?: Readonly<Record<string, string | Uint8Array>>) => string {
