@@ -27,7 +27,7 @@ interface Index {
 }
 
 /** A short section needs a short frame, and a large file an index that fits into memory. */
-const frames = { bytes: 2 ** 14, most: 2 ** 16 }
+const frames = { bytes: 2 ** 14, most: 2 ** 16, atOnce: 64 }
 const packr = new Packr()
 const deflate = promisify(deflateRaw)
 
@@ -36,17 +36,15 @@ async function writePieces(path: string, file: DataFile, pieces: Pieces): Promis
   const target = await open(path, 'w')
   try {
     let [frame, length]: [Piece[], number] = [[], 0]
-    let written = Promise.resolve()
-    const flush = async () => {
-      await written
+    const packing: Promise<Buffer>[] = []
+    const flush = async (atOnce = frames.atOnce) => {
       index.places.push(index.places.at(-1)! + length)
-      written = deflate(packr.pack(frame), { level: 1 }).then((bytes) => {
-        index.offsets.push(index.offsets.at(-1)! + bytes.length)
-        return target.appendFile(bytes)
-      })
-      // It is awaited with the next frame.
-      written.catch(() => {})
+      packing.push(deflate(packr.pack(frame), { level: 1 }))
       ;[frame, length] = [[], 0]
+      if (packing.length < atOnce) return
+      const packed = await Promise.all(packing.splice(0))
+      for (const bytes of packed) index.offsets.push(index.offsets.at(-1)! + bytes.length)
+      await target.appendFile(Buffer.concat(packed))
     }
     try {
       for await (const piece of pieces) {
@@ -58,8 +56,7 @@ async function writePieces(path: string, file: DataFile, pieces: Pieces): Promis
       if (!isDamage(error)) throw error
       index.damage = { message: error.message, remedy: error.remedy }
     }
-    await flush()
-    await written
+    await flush(1)
     await target.appendFile(packr.pack(index))
     await target.appendFile(new Uint8Array(Float64Array.of(index.offsets.at(-1)!).buffer))
     await target.sync()
