@@ -2,21 +2,40 @@
 
 import { sum } from '../../base/statistics.js'
 import type { UserError } from '../../base/user-error.js'
+import type { DataLayout } from '../../protocol/swarmfile/data-layout.js'
+import type { WeightedSource } from '../../protocol/swarmfile/mixture.js'
 import type { DataFile } from '../corpus/data-file.js'
 import { rootOf } from '../corpus/files.js'
+import type { CorpusSource } from '../corpus/source.js'
 import type { CorpusStats } from '../corpus/stats.js'
 import { isDamage, skippedFor } from '../data-error.js'
 import { usualColumn } from '../formats/columns.js'
+import type { Reading } from '../formats/documents.js'
 import { formatReference, hubReference } from '../hub/reference.js'
-import type { ListedFile } from './file-list.js'
+import type { Tokenizer } from '../tokenizers/tokenizer.js'
+import type { FileList, ListedFile } from './file-list.js'
 import { pieceReader, type ReadPieces } from './file-pieces.js'
 import { areLarge, areMany, growthOf, leastPlaces, listedFile } from './listing.js'
 import { digestsOf } from './local-files.js'
 import { fitPieces, UnfitDataset } from './passages.js'
 import { isReadInOrder } from './sections.js'
-import type { FoundSource, SurveyOptions } from './survey.js'
-import { type Unpacked, unpacked } from './unpacked.js'
+import { type PieceCache, type Unpacked, unpacked } from './unpacked.js'
 import { type Sampling, windowCount, windowsOf } from './windows.js'
+
+export interface FoundSource extends WeightedSource {
+  readonly files: CorpusSource
+}
+
+export interface SurveyOptions extends Omit<FileList, 'sources'>, Pick<Reading, 'template'>, DataLayout {
+  readonly tokenizer: Tokenizer
+  /** The largest share of the dataset to hold out. */
+  readonly heldOut: number
+  /** Whether the dataset has conversations. */
+  readonly isApart?: boolean
+  readonly cache: PieceCache
+  /** Receives the share that has been read of the files that are unpacked. */
+  readonly progress?: (share: number) => void
+}
 
 /** An unpacked file may come from the cache, so the summary describes the beginnings of a few. */
 const described = { files: 4, places: 2 ** 20 }

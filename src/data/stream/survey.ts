@@ -5,36 +5,16 @@ import { sum } from '../../base/statistics.js'
 import type { TokenArray } from '../../base/tokens.js'
 import type { UserError } from '../../base/user-error.js'
 import type { SourceShare } from '../../protocol/ports/corpus-summary.js'
-import type { DataLayout } from '../../protocol/swarmfile/data-layout.js'
-import type { WeightedSource } from '../../protocol/swarmfile/mixture.js'
-import type { CorpusSource } from '../corpus/source.js'
 import { CorpusStats } from '../corpus/stats.js'
 import { MissingColumn } from '../data-error.js'
-import { type Reading, withoutText } from '../formats/documents.js'
+import { withoutText } from '../formats/documents.js'
 import { joined } from '../tokenizers/tokenize.js'
-import type { Tokenizer } from '../tokenizers/tokenizer.js'
 import type { FileList, ListedSource } from './file-list.js'
 import { type HeldOut, heldOutOf, type MeasuredWindow, measuredPart, validationTokens } from './held-out.js'
 import { hashOf, type Piece, tokensOfPieces, usualBytesPerToken } from './pieces.js'
 import { lengthOf } from './sections.js'
-import { SourceSampler } from './source-sampler.js'
-import type { PieceCache } from './unpacked.js'
+import { type FoundSource, SourceSampler, type SurveyOptions } from './source-sampler.js'
 import { bytesIn, type Window, windowCount, type Yield } from './windows.js'
-
-export interface FoundSource extends WeightedSource {
-  readonly files: CorpusSource
-}
-
-export interface SurveyOptions extends Omit<FileList, 'sources'>, Pick<Reading, 'template'>, DataLayout {
-  readonly tokenizer: Tokenizer
-  /** The largest share of the dataset to hold out. */
-  readonly heldOut: number
-  /** Whether the dataset has conversations. */
-  readonly isApart?: boolean
-  readonly cache: PieceCache
-  /** Receives the share that has been read of the files that are unpacked. */
-  readonly progress?: (share: number) => void
-}
 
 export interface Survey {
   readonly list: FileList
