@@ -41,6 +41,8 @@ export interface SurveyOptions extends Omit<FileList, 'sources'>, Pick<Reading, 
 const described = { files: 4, places: 2 ** 20 }
 /** On the hub each file takes requests, so a window with this much text does without the next. */
 const enoughOnHub = 2 ** 17
+/** A longer text that cannot be cut is unpacked. */
+const mostWhole = 2 ** 20
 
 const spread = <Item>(items: readonly Item[], most: number): Item[] =>
   items.filter((_, i) => i % Math.ceil(items.length / most) === 0)
@@ -90,8 +92,12 @@ export class SourceSampler {
     const isConverted = given.some(
       ({ name }) => (this.found.files.get(name)?.encoding ?? 'UTF-8') !== 'UTF-8',
     )
-    if (sample.grain > longestGrain || (isConverted && large.length > 0)) {
-      await this.#unpack(large)
+    const uncut = files.filter(
+      ({ access }, i) => isConverted && access === 'bytes' && given[i].form?.kind === 'text',
+    )
+    if (sample.grain > longestGrain || (isConverted && large.length + uncut.length > 0)) {
+      for (const file of uncut) if (file.bytes <= Math.min(coarse, mostWhole)) file.access = 'whole'
+      await this.#unpack([...new Set([...large, ...uncut])].filter(({ access }) => access === 'bytes'))
       sample = await windowsOf({ ...sampling, longestGrain: Number.POSITIVE_INFINITY })
     }
     return { ...sample, isFromStarts, source: { address, ids, files, growth, grain: sample.grain } }

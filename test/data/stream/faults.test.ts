@@ -1,4 +1,4 @@
-// What a stream makes of damaged files, of passing errors, and of datasets that have almost nothing.
+// What a stream makes of damaged files, of old encodings, and of passing errors.
 
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
@@ -85,6 +85,19 @@ describe('A damaged file in a stream', () => {
     assert.deepEqual(
       kinds.filter((kind) => isDamage(new UserError(kind, 'it failed', 'try again'))),
       ['data'],
+    )
+  })
+})
+
+describe('A streamed text in an old encoding', () => {
+  const write = datasetFolder()
+
+  it('is never entered at its bytes, where its pieces would differ from those that are held out', async () => {
+    const textOf = (count: number) => Buffer.from(texts.slice(0, count).join(' café crème\n'), 'latin1')
+    const { list } = await openStream(write({ 'long.txt': textOf(4_000), 'short.txt': textOf(5) }))
+    assert.deepEqual(
+      list.sources[0].files.map(({ access }) => access),
+      ['unpacked', 'whole'],
     )
   })
 })
