@@ -69,7 +69,13 @@ export async function continuationOf(
   const metadata = await checkpointMetadata(checkpoint)
   const before = progressSchema.safeParse(metadata?.progress).data
   if (before === undefined) return { run }
-  const isSameData = originIn(metadata).data?.content === manifest.content
+  const { content, stream, rules } = originIn(metadata).data ?? {}
+  const mayRepeat = `This run may read tokens again that ${run.warmStart} has trained on.`
+  if (stream && manifest.stream && rules !== manifest.rules) {
+    listener.warn(`${mayRepeat} That run read its dataset in another order; --resume extends it.`)
+    return { run }
+  }
+  const isSameData = content === manifest.content
   const hasSameOrder =
     before.seed === run.seed &&
     before.reading.length === run.data.shards &&
@@ -85,7 +91,7 @@ export async function continuationOf(
   }
   if (await hasStoredSources(streamPaths(dirname(checkpoint)), run.data.corpus))
     listener.warn(
-      `This run may read tokens again that ${run.warmStart} has trained on. To go on after them, it needs the same files, and --set run.seed=${before.seed} --set run.data.shards=${before.reading.length}. Or extend that run with --resume.`,
+      `${mayRepeat} To go on after them, it needs the same files, and --set run.seed=${before.seed} --set run.data.shards=${before.reading.length}. Or extend that run with --resume.`,
     )
   return { run }
 }

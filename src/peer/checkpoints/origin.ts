@@ -22,6 +22,7 @@ const originSchema = z.object({
       trainTokens: z.number(),
       heldOutTokens: z.number(),
       stream: z.object({}).optional(),
+      rules: z.number().optional(),
       learned: z.literal('answers').optional(),
       chats: chatFactsSchema.optional(),
       packing: z.object({ conversations: z.number(), heldOut: z.number() }).optional(),

@@ -3,6 +3,7 @@
 
 import { mkdir, readFile } from 'node:fs/promises'
 import { basename } from 'node:path'
+import { quoted } from '../../base/node/shell.js'
 import { keysOf } from '../../base/records.js'
 import { isArray } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
@@ -93,7 +94,7 @@ const cannotHandOver = (folder: string, lacks: string, remedy: string): UserErro
   new UserError(
     'usage',
     `the run in ${folder} cannot go on as a next stage, because that folder does not have ${lacks}`,
-    `${remedy}, or start a new run from its model with --from ${folder}`,
+    `${remedy}, or start a new run from its model with --from ${quoted(folder)}`,
   )
 
 /** If a step or an epoch gets another size, as many tokens and epochs remain as before. */

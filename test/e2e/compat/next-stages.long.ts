@@ -101,6 +101,20 @@ describe('A stored run that goes on as its next stage', () => {
     assert.ok(tokens >= 60_000 && tokens < 65_000, `${tokens} tokens`)
   })
 
+  it('was streamed, and warns a new run from its model that it reads in another order', async () => {
+    const limits = ['--set', 'run.data.tokens=60000', '--set', 'run.stop.steps=1', '--json']
+    const output = await place.succeed(
+      'up',
+      'solo',
+      '--from',
+      'stream',
+      '--corpus',
+      writeTexts(place.folder),
+      ...limits,
+    )
+    assert.match(output, /may read tokens again[^\n]*in another order/)
+  })
+
   it('does not take files that have changed for its own, unless it is told to', async () => {
     renameSync(writeTexts(place.folder), at('other'))
     appendFileSync(at('other', 'part-00.txt'), 'The end.')
