@@ -89,7 +89,7 @@ class Lane {
   }
 }
 
-/** A source's part of a cursor: its passes and its offset, and then the place and the lead of each lane. */
+/** A source's part of a cursor has `passes` and the offset, and then the place and the lead of each lane. */
 const placesOfSource = 2 + 3 * lanes
 /** Lanes with the same lead take their turns this far apart, so that even the first few are spread over the source. */
 const stride = 9
