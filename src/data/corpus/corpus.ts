@@ -66,10 +66,8 @@ export async function readCorpus(
   const found = new CorpusStats(named)
   const files = withinLimit(train, limit, (what) => warn(`${named.corpus} ${what}`))
   // Every peer reads the validation files at its start, and keeps only a little of them.
-  const tracked = withProgress(
-    [...files, ...(named.heldOut > 0 ? withinLimit(test, limit / 4) : [])],
-    reading,
-  )
+  const validation = named.heldOut > 0 ? withinLimit(test, limit / 4) : []
+  const tracked = withProgress([...files, ...validation], reading)
   const text = await textOf({ files: tracked.slice(0, files.length), documents, found }, named)
   const ofTest = { files: tracked.slice(files.length), documents, found: new CorpusStats(undefined, found) }
   const own = await textOf(ofTest, named).catch((error) => {

@@ -1,4 +1,4 @@
-// Reads a JSON file that is one list with a document in each element. Only one element is in memory at a time.
+// Reads a JSON file that is one list, or a series of records that span several lines. Only one of them is in memory at a time.
 
 import type { DataFile } from '../corpus/data-file.js'
 import { dataError } from '../data-error.js'
@@ -12,55 +12,19 @@ import type { Records } from './records.js'
 const blank = new Set(Buffer.from(' \t\r\n\ufeff'))
 const isBlank = (bytes: Uint8Array): boolean => bytes.every((byte) => blank.has(byte))
 
+export const textsOfList = (file: DataFile, bytes: ByteStream, records: Records): Rows =>
+  textsOf('element', file, bytes, records)
+
+export const textsOfValues = (file: DataFile, bytes: ByteStream, records: Records): Rows =>
+  textsOf('record', file, bytes, records)
+
 /**
- * The texts of all elements.
+ * Divides a list at its top-level commas, or a file into its top-level values.
  *
  * @param bytes content of the file, decompressed
- * @throws UserError naming the element if one is neither a string nor an object with a text
+ * @throws UserError naming the first that is neither a string nor an object with a text
  */
-export async function* textsOfList(file: DataFile, bytes: ByteStream, records: Records): Rows {
-  let number = 0
-  for await (const json of elementsOf(file, bytes)) {
-    number += 1
-    yield* textsOfRecord({ file, of: 'element', number }, json, records)
-  }
-}
-
-/**
- * The texts of consecutive records that span several lines.
- *
- * @throws UserError naming the first invalid record
- */
-export async function* textsOfValues(file: DataFile, bytes: ByteStream, records: Records): Rows {
-  let number = 0
-  for await (const { json } of splitValues(file, bytes, 'record')) {
-    number += 1
-    yield* textsOfRecord({ file, of: 'record', number }, json, records)
-  }
-}
-
-/** Divides a list at its top-level commas. Whether the elements are valid JSON is checked later. */
-async function* elementsOf(file: DataFile, bytes: ByteStream): ByteStream {
-  let isFirst = true
-  for await (const { json, ends } of splitValues(file, bytes, 'element')) {
-    const isEmpty = isFirst && ends && isBlank(json)
-    isFirst = false
-    if (!isEmpty) yield json
-  }
-}
-
-interface Piece {
-  readonly json: Uint8Array
-  /** Whether it is the last element of its list. */
-  readonly ends: boolean
-}
-
-/** The elements of the list that makes up a file, or all top-level values of a file. */
-async function* splitValues(
-  file: DataFile,
-  bytes: ByteStream,
-  of: 'element' | 'record',
-): AsyncGenerator<Piece, void, undefined> {
+async function* textsOf(of: 'element' | 'record', file: DataFile, bytes: ByteStream, records: Records): Rows {
   const nesting = new Nesting()
   let pieces: Uint8Array[] = []
   let pending = 0
@@ -77,7 +41,8 @@ async function* splitValues(
         values += 1
         if (!isBlank(json) || (of === 'element' && values > 1)) throw trailingContent({ file, of, number })
       } else {
-        yield { json, ends: event === 'ends' }
+        const isEmptyList = number === 1 && event === 'ends' && isBlank(json)
+        if (!isEmptyList) yield* textsOfRecord({ file, of, number }, json, records)
         number += 1
       }
       pieces = []
@@ -99,12 +64,9 @@ const unfinished = ({ name }: DataFile, of: 'element' | 'record'): Error =>
   )
 
 const trailingContent = (place: { file: DataFile; of: 'element' | 'record'; number: number }): Error =>
-  place.of === 'element'
-    ? dataError(
-        `${place.file.name} continues after the end of its list`,
-        'put all documents into one list, or each on its own line as {"text": "..."}',
-      )
-    : dataError(
-        `there is something that is not JSON before ${nameOf(place)}`,
-        'put all documents into one list, or each on its own line as {"text": "..."}',
-      )
+  dataError(
+    place.of === 'element'
+      ? `${place.file.name} continues after the end of its list`
+      : `there is something that is not JSON before ${nameOf(place)}`,
+    'put all documents into one list, or each on its own line as {"text": "..."}',
+  )

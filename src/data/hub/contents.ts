@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
-import { posix } from 'node:path'
+import { join, posix } from 'node:path'
 import { datasetInfo, HubApiError, listFiles, modelInfo } from '@huggingface/hub'
 import * as z from 'zod'
 import { contentName } from '../../base/node/content-name.js'
@@ -22,7 +22,6 @@ import {
   pageOf,
   reasonOf,
 } from './endpoint.js'
-import { listingOf } from './last-known.js'
 import { fileSchema, type ListedFile } from './listed-file.js'
 import { isCommit, type Repository } from './reference.js'
 
@@ -47,8 +46,11 @@ export interface Scope {
   readonly folders: (card: unknown) => readonly string[]
 }
 
-const suffixOf = (scope?: Scope): string =>
-  scope === undefined ? '' : `-${contentName(new TextEncoder().encode(scope.part ?? '')).slice(0, 16)}`
+/** Where the contents of a commit, or of a part of it, are cached. */
+function listingOf({ name }: Repository, commit: string, { cache }: HubEndpoint, scope?: Scope): string {
+  const part = scope ? `-${contentName(Buffer.from(scope.part ?? '')).slice(0, 16)}` : ''
+  return join(cache, 'commits', `${name.replace('/', '--')}-${commit}${part}.json`)
+}
 
 /**
  * A commit never changes, so that no connection is needed for one whose contents are cached.
@@ -69,10 +71,7 @@ export async function contentsOf(
   if (kept !== null) return kept
   checkOnline(`the ${repository.type} ${repository.name}`, place)
   const commit = await requestCommit(repository, place, needed, scope)
-  await writeToCache(
-    listingOf(repository, commit.revision, place, suffixOf(scope)),
-    JSON.stringify(commit.contents),
-  )
+  await writeToCache(listingOf(repository, commit.revision, place, scope), JSON.stringify(commit.contents))
   return commit
 }
 
@@ -84,7 +83,7 @@ export async function cachedContents(
   scope?: Scope,
 ): Promise<Commit | null> {
   try {
-    const text = await readFile(listingOf(repository, revision, place, suffixOf(scope)), 'utf8')
+    const text = await readFile(listingOf(repository, revision, place, scope), 'utf8')
     return { revision, contents: contentsSchema.parse(JSON.parse(text)) }
   } catch {
     // A list of all files will do, too.
@@ -112,14 +111,16 @@ async function requestCommit(
   }
   try {
     const { sha, cardData, filePaths } = await infoAt(revision)
-    const folders = scope?.folders(cardData) ?? ['.']
-    const files = await filesOf({ type, name, revision: sha }, folders, place).catch((error) => {
+    const pinned = { type, name, revision: sha }
+    const files = await filesOf(pinned, scope?.folders(cardData) ?? ['.'], place).catch(async (error) => {
       // A server that knows the commit but not its files is a mirror with just enough features for the Python
       // library.
       if (!isRefusal(error)) throw error
       if (needed === null || filePaths.length === 0) throw unlisted(repository, place, error)
-      const paths = needed(filePaths.map((path) => ({ path }))).map(({ path }) => path)
-      return requestEach({ type, name, revision: sha }, paths, place)
+      const files: ListedFile[] = []
+      for (const { path } of needed(filePaths.map((path) => ({ path }))))
+        files.push(await requestDetails(pinned, path, place))
+      return files
     })
     // Without access, the hub shows asterisks for the hashes of large files.
     if (files.some(({ id }) => id.startsWith('*'))) throw gated(repository, place)
@@ -136,17 +137,12 @@ async function requestCommit(
 
 /** Lists the folders with all that is below them. In place of a file or a missing folder, it lists the folder above. */
 async function filesOf(
-  { type, name, revision }: Repository,
+  { type, name, revision }: Repository & { readonly revision: string },
   folders: readonly string[],
   place: HubEndpoint,
 ): Promise<ListedFile[]> {
   const files = new Map<string, ListedFile>()
-  const question = {
-    repo: { type, name },
-    revision: revision ?? undefined,
-    recursive: true,
-    ...accessTo(place),
-  }
+  const question = { repo: { type, name }, revision, recursive: true, ...accessTo(place) }
   const listed: string[] = []
   const list = async (folder: string): Promise<void> => {
     if (listed.some((one) => one === '.' || `${folder}/`.startsWith(`${one}/`))) return
@@ -201,21 +197,11 @@ function unavailable(repository: Repository, place: HubEndpoint, cause: unknown)
 }
 
 /**
- * Requests the details of each file separately, because mirrors of the hub do not list files.
+ * Requests the details of one file, because mirrors of the hub do not list files.
  *
  * @param repository must name a commit as its revision
- * @throws UserError if the server gives no details for a file
+ * @throws UserError if the server gives none
  */
-async function requestEach(
-  repository: Repository,
-  paths: readonly string[],
-  place: HubEndpoint,
-): Promise<ListedFile[]> {
-  const files: ListedFile[] = []
-  for (const path of paths) files.push(await requestDetails(repository, path, place))
-  return files
-}
-
 async function requestDetails(repository: Repository, path: string, place: HubEndpoint): Promise<ListedFile> {
   const { accessToken } = { accessToken: undefined, ...accessTo(place) }
   const answer = await place.fetch(addressOf(repository, path, place), {

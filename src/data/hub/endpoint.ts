@@ -43,11 +43,8 @@ export async function hubEndpoint(
   const warn = (message: string) => waiting.warn(message)
   const given = (env.HF_TOKEN || env.HUGGING_FACE_HUB_TOKEN)?.trim() || undefined
   const login = given === undefined ? await loginToken(env, warn) : undefined
-  const ask = withRetries(
-    await fetchOf(env, waiting.hasOtherSource ? briefConnectMs : undefined, silenceMs),
-    waiting,
-    pauseMs,
-  )
+  const connectMs = waiting.hasOtherSource ? briefConnectMs : undefined
+  const ask = withRetries(await fetchOf(env, connectMs, silenceMs), waiting, pauseMs)
   return {
     endpoint: (env.HF_ENDPOINT || 'https://huggingface.co').replace(/\/$/, ''),
     token: given ?? login,

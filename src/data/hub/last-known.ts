@@ -6,10 +6,6 @@ import { type HubEndpoint, HubUnreachable } from './endpoint.js'
 import { huggingFaceFolder } from './huggingface-home.js'
 import { isCommit, type Repository } from './reference.js'
 
-/** Where the contents of a commit are listed. @param part a file name for the part, if only that is listed */
-export const listingOf = ({ name }: Repository, commit: string, { cache }: HubEndpoint, part = ''): string =>
-  join(cache, 'commits', `${name.replace('/', '--')}-${commit}${part}.json`)
-
 const refOf = (repository: Repository, { cache }: HubEndpoint): string =>
   join(huggingFaceFolder(join(cache, 'refs'), repository), encodeURIComponent(repository.revision ?? 'main'))
 

@@ -23,17 +23,14 @@ const TRIES = 5
 /** @param repository must name a commit as its revision */
 export function rangesOf(
   { path, bytes, id }: ListedFile,
-  { type, name, revision }: Repository & { readonly revision: string },
+  repository: Repository & { readonly revision: string },
   place: HubEndpoint,
 ): (start: number, end: number) => Promise<Uint8Array> {
+  const { type, name, revision } = repository
   const repo = { type, name }
   const fetch = reusingLink(place.fetch)
   // Size and address are known, which saves a request.
-  const downloadInfo = {
-    size: bytes,
-    etag: id,
-    url: addressOf({ type, name, revision }, path, place),
-  }
+  const downloadInfo = { size: bytes, etag: id, url: addressOf(repository, path, place) }
   const open = () =>
     downloadFile({ repo, path, revision, xet: false, downloadInfo, ...accessTo(place), fetch })
   let file: ReturnType<typeof open> | null = null
@@ -48,13 +45,13 @@ export function rangesOf(
     const remedy = place.isStreaming
       ? `check that this machine reaches ${place.endpoint} and the download servers that it redirects to`
       : 'run the command again: it continues from there'
-    return isRefusal(cause) && [404, 410].includes(cause.statusCode)
-      ? new NotOnHub(
-          `${message}: it was not found at commit ${revision} (${cause.statusCode})`,
-          remedy,
-          cause,
-        )
-      : new Outage(`${message}: ${reasonOf(cause)}`, remedy, cause)
+    if (isRefusal(cause) && [404, 410].includes(cause.statusCode))
+      return new NotOnHub(
+        `${message}: it was not found at commit ${revision} (${cause.statusCode})`,
+        remedy,
+        cause,
+      )
+    return new Outage(`${message}: ${reasonOf(cause)}`, remedy, cause)
   }
   return async (start, end) => {
     checkOnline(`${name}/${path}`, place)
@@ -66,7 +63,7 @@ export function rangesOf(
         if (isFinal(error)) throw error
         const isLast = tries === TRIES || isRefusal(error) || (place.isStreaming && isTimeout(error))
         if (!isLast) await setTimeout(place.pauseMs * 2 ** (tries - 1))
-        else if (isDeniedByHub(error, place)) throw gated({ type, name, revision }, place, error)
+        else if (isDeniedByHub(error, place)) throw gated(repository, place, error)
         else throw interrupted(start, error)
       }
   }

@@ -7,6 +7,7 @@
 import { createHash } from 'node:crypto'
 import { readdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
+import pLimit from 'p-limit'
 import { sum } from '../../base/statistics.js'
 import type { UserError } from '../../base/user-error.js'
 import { type DataFile, indexPathOf, localFile } from '../corpus/data-file.js'
@@ -33,7 +34,7 @@ export interface LocalCopy {
   readonly isSite?: boolean
 }
 
-export class ChangedFile extends Outage {}
+class ChangedFile extends Outage {}
 
 const insideOf = ({ member, sheet }: Pick<DataFile, 'member' | 'sheet'>): string =>
   [member, sheet].map((name) => (name === undefined ? '' : `/${name}`)).join('')
@@ -47,13 +48,6 @@ export const timesOf = (files: readonly DataFile[]): FileTimes =>
   Object.fromEntries(
     files.flatMap(withIndex).flatMap((file) => (file.changed ? [[resolve(pathOf(file)), file.changed]] : [])),
   )
-
-async function inBatches<Item, Result>(items: readonly Item[], each: (item: Item) => Promise<Result>) {
-  const results: Result[] = []
-  for (let at = 0; at < items.length; at += filesAtOnce)
-    results.push(...(await Promise.all(items.slice(at, at + filesAtOnce).map(each))))
-  return results
-}
 
 /** @param pieces 0 for the whole file */
 async function hashOf({ bytes, read }: DataFile, pieces: number): Promise<string> {
@@ -73,12 +67,11 @@ const digestFrom = (hash: string, pieces: number, inside: string): string =>
 /** The digests of a local source's files. Each covers the archive or workbook that holds its file, and its index. */
 export async function digestsOf(files: readonly DataFile[], limits = usualLimits): Promise<string[]> {
   const byPath = new Map(files.flatMap(withIndex).map((file) => [pathOf(file), file]))
-  const onDisk = await inBatches([...byPath], async ([path, file]) =>
-    path === file.name ? file : localFile(path),
-  )
+  const limit = pLimit(filesAtOnce)
+  const onDisk = await limit.map(byPath, ([path, file]) => (path === file.name ? file : localFile(path)))
   const total = sum(onDisk.map(({ bytes }) => bytes))
   const hashes = new Map(
-    await inBatches(onDisk, async (file) => {
+    await limit.map(onDisk, async (file) => {
       const share = Math.max(2, Math.ceil((limits.pieces * file.bytes) / total))
       const pieces = total <= limits.bytes || file.bytes <= share * pieceBytes.sampled ? 0 : share
       return [file.name, [await hashOf(file, pieces), pieces]] as const
@@ -178,12 +171,13 @@ export async function compareCopy({ files }: Pick<ListedSource, 'files'>, corpus
   const [root, check] = [rootOf(corpus), checker(copy)]
   const isSmall = sum(files.map(({ bytes }) => bytes)) <= usualLimits.bytes
   const step = isSmall ? 1 : Math.ceil(files.length / usualLimits.pieces)
-  const found = await inBatches([...files.entries()], ([i, file]) =>
+  const isThere = (file: ListedFile, i: number) =>
     Promise.all(expectedOf(root, file).map((one) => check(one, i % step === 0))).then(
       () => true,
       (error) => (error instanceof ChangedFile ? Promise.reject(error) : false),
-    ),
-  )
+    )
+  const limit = pLimit(filesAtOnce)
+  const found = await limit.map(files, isThere).finally(limit.clearQueue)
   if (found.includes(true)) return found.includes(false) ? 'incomplete' : 'same'
   // A disk that is not mounted leaves an empty folder, or none.
   const names = await readdir(root).catch(({ code }) =>

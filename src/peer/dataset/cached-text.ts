@@ -151,18 +151,9 @@ async function make(
   const unfinished = `${note}.${randomUUID()}.part`
   try {
     const writer = await TokenWriter.open(unfinished)
-    let split: Awaited<ReturnType<typeof splitInto<Awaited<ReturnType<TokenWriter['write']>>>>>
-    try {
-      split = await splitInto(
-        corpus,
-        tokenizer,
-        options,
-        (tokens) => writer.write(tokens),
-        listener.tokenizing,
-      )
-    } finally {
-      await writer.close()
-    }
+    const write: TokenWriter['write'] = (tokens) => writer.write(tokens)
+    const splitting = splitInto(corpus, tokenizer, options, write, listener.tokenizing)
+    const split = await splitting.finally(() => writer.close())
     const { train, heldOut } = split
     const content = await nameOfFile(unfinished)
     const look = summarize(corpus, tokenizer, split, source)

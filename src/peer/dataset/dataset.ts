@@ -2,7 +2,6 @@
 
 import { openTokens } from '../../base/node/token-file.js'
 import type { TokenArray, Tokens } from '../../base/tokens.js'
-import type { FileTimes } from '../../data/stream/local-files.js'
 import type { Tokenizer } from '../../data/tokenizers/tokenizer.js'
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
 import type { FactKind } from '../../protocol/recipe/fitting.js'
@@ -24,8 +23,6 @@ export interface Dataset {
   readonly isUnread?: boolean
   /** Some of the training tokens of a streamed dataset, on the machine that has surveyed it. */
   readonly sample?: TokenArray
-  /** The modification times of its files, on that machine. */
-  readonly times?: FileTimes
   /** The source of the training tokens, if they are streamed. */
   readonly stream?: DatasetStream
 }

@@ -68,13 +68,7 @@ export async function loadDataset(
   if (!isPacked) for (const look of looks) listener.found?.(look)
   if (surveyed === undefined) return dataset
   const { manifest, stream } = newStream(run, surveyed, dataset.manifest, listener)
-  return {
-    ...dataset,
-    tokens: { ...dataset.tokens, stream: stream.feed },
-    manifest,
-    stream,
-    times: surveyed.times,
-  }
+  return { ...dataset, tokens: { ...dataset.tokens, stream: stream.feed }, manifest, stream }
 }
 
 async function readDataset(
@@ -105,13 +99,8 @@ async function readDataset(
   }
   const [{ files }] = sources
   if (mustStream(run, sources) || (mayStream && suitsStreaming(run, sources))) {
-    const streamed = await surveyedDataset(
-      { ...run, data: { ...data, corpus } },
-      sources,
-      tokenizer,
-      listener,
-      texts,
-    )
+    const onCorpus = { ...run, data: { ...data, corpus } }
+    const streamed = await surveyedDataset(onCorpus, sources, tokenizer, listener, texts)
     if (streamed !== null) return streamed
   }
   if (isLarge(files.train)) {

@@ -128,12 +128,9 @@ export async function foundNewRun(
   const { run, ...continued } = await continuationOf(text, listener, launch)
   for (const notice of [exportNotice(run, dataset), repetitionNotice(run, dataset)])
     if (notice !== null) reporter.warn(notice)
-  const {
-    times,
-    tokens: { heldOut },
-  } = dataset
+  const { heldOut } = dataset.tokens
   if (dataset.stream !== undefined && !isPrivate(run) && isArray(heldOut))
-    await storeStreamFiles(runPaths(options.folder), { fileList: dataset.stream.fileList, heldOut, times })
+    await storeStreamFiles(runPaths(options.folder), dataset.stream, heldOut)
   const external = isExternal(run) ? await foundExternal(run, options, { reporter, stop }) : undefined
   const start = external?.start ?? { ...(await warmStartOf(run, dataset, listener)), ...continued }
   const steps = options.isStopTyped ? null : external?.program?.hello.steps

@@ -106,7 +106,7 @@ async function commonText(
     if (files === null) {
       enter()
       files = await fetchStreamFiles(wanted, manifest)
-      await storeStreamFiles(paths, files)
+      await storeStreamFiles(paths, files, files.heldOut)
     }
     const open = (access: StreamAccess) =>
       knownStream(run.data, access, { ...wanted, manifest, texts }, files)

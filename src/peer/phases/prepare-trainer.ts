@@ -86,7 +86,7 @@ export async function prepareTrainer(
   const { effectiveGenesis, dataset, base, external } = entered
   const { frozen } = effectiveGenesis
   const trains = options.role !== 'holder'
-  await dataset.stream?.start(disk.paths, effectiveGenesis)
+  await dataset.stream?.start(disk.paths, effectiveGenesis, options.founder ? options.folder : undefined)
   // Served this early so that peers that join while the engine is being prepared can prepare theirs.
   const isSite = isPrivate(effectiveGenesis.run)
   const corpus = new CorpusCopy(

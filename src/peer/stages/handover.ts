@@ -70,9 +70,9 @@ export async function handOver(folder: string, previous: Genesis, change: StageC
       const { log } = await ReplicaLog.open(own.journal, entryCodec)
       await log.persist({ term: ledger.term, vote: null, epoch: ledger.configuration.epoch }, [])
       await log.close()
-      const { stream, tokens, times } = change.dataset ?? {}
+      const { stream, tokens } = change.dataset ?? {}
       if (stream && tokens && isArray(tokens.heldOut) && !isPrivate(genesis.run))
-        await storeStreamFiles(runPaths(next), { fileList: stream.fileList, heldOut: tokens.heldOut, times })
+        await storeStreamFiles(runPaths(next), stream, tokens.heldOut)
       const { sign } = keyPairOfIdentity(founder.key)
       const revoked = keysOf({ ...ledger.revoked, ...(await revokedBetweenRuns(folder)) })
       return asNextStage(genesis, previous, sign, { revoked })

@@ -38,7 +38,7 @@ describe('A streamed file on the hub', () => {
 
   /** Reads the first letters of files as a peer does that has just started. */
   function reader(named = corpus) {
-    const open = hubFiles(`${corpus}@${older}`, { corpus: named })
+    const open = hubFiles(`${corpus}@${older}`, { corpus: named }, 'add --new-data')
     return async (path: keyof typeof texts) => {
       const file = await open({ path, bytes: 5, access: 'bytes', digest: gitHash(texts[path]).slice(0, 16) })
       return Buffer.from(await file.read(0, 4)).toString()

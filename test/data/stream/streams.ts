@@ -95,7 +95,7 @@ export async function openStream(corpus: string, settings: Settings = {}) {
     open: survey.list.sources.map(({ address }, i) =>
       address === undefined
         ? localFiles(found[i].corpus, { times: {}, newData: 'add --new-data' })
-        : hubFiles(address, { corpus }),
+        : hubFiles(address, { corpus }, 'add --new-data'),
     ),
     tokenize: async (passage) => tokensOfPieces(passage, tokenizer, isApart),
     progress: () => {},

@@ -5,8 +5,12 @@ import type { PeerId } from '../../../src/base/ids.js'
 import { Outage } from '../../../src/data/data-error.js'
 import { DatasetStream, type StreamManifest } from '../../../src/peer/dataset/stream/dataset-stream.js'
 import { OwnBlocks } from '../../../src/peer/dataset/stream/own-blocks.js'
+import type { ReaderThreads } from '../../../src/peer/dataset/stream/reader-threads.js'
 import { type Cursor, firstCursor } from '../../../src/protocol/inner/token-stream.js'
 import type { BulkName } from '../../../src/protocol/ports/mesh.js'
+import type { Genesis } from '../../../src/protocol/swarmfile/genesis.js'
+import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
+import { datasetFolder } from '../../data/stream/streams.js'
 
 /** Files whose blocks consist of their own numbers. */
 function filesThat(areMissing: boolean) {
@@ -19,14 +23,15 @@ function filesThat(areMissing: boolean) {
       const next = { block: block + 1, places: [] }
       return { tokens: new Uint16Array(4).fill(block), next, hasRepeated: false }
     },
-    start: () => {},
+    prepare: () => {},
     close: async () => {},
   }
   return files
 }
 
-const streamOf = (files: ReturnType<typeof filesThat>) =>
-  new DatasetStream(files, { stream: { blockTokens: 4 } } as StreamManifest, new Uint8Array())
+const data = { content: 'geese', stream: { blockTokens: 4 } } as StreamManifest
+const streamOf = (areMissing: boolean) =>
+  new DatasetStream(filesThat(areMissing) as unknown as ReaderThreads, data, new Uint8Array())
 
 function connect(asking: DatasetStream, asked: DatasetStream): void {
   const fetch = async (name: BulkName) =>
@@ -35,6 +40,20 @@ function connect(asking: DatasetStream, asked: DatasetStream): void {
 }
 
 describe('A peer that cannot read its files', () => {
+  const folder = datasetFolder()
+  async function started(name: string, areMissing: boolean) {
+    const stream = streamOf(areMissing)
+    const paths = { blocks: `${folder()}/${name}`, cursors: '' }
+    await stream.start(paths, { run: runSchema.parse({}), data } as Genesis)
+    return stream
+  }
+
+  it('fails with the cause and the remedy if it is only simulated', () =>
+    assert.rejects(streamOf(true).feed.tokensOf(0, 0), {
+      message: 'a.txt is missing',
+      remedy: 'put it back',
+    }))
+
   it('tries them again only after a pause, and goes back to them once they work', async () => {
     const files = filesThat(true)
     let now = 0
@@ -52,7 +71,7 @@ describe('A peer that cannot read its files', () => {
   })
 
   it('gets its blocks from a member, and says the cause and the remedy at once', async () => {
-    const [anser, branta] = [streamOf(filesThat(true)), streamOf(filesThat(false))]
+    const [anser, branta] = [await started('anser', true), await started('branta', false)]
     connect(anser, branta)
     assert.deepEqual([...(await anser.feed.tokensOf(0, 3))], [3, 3, 3, 3])
     const said: string[] = []
@@ -62,7 +81,7 @@ describe('A peer that cannot read its files', () => {
   })
 
   it('says no to a member while it waits for the same block itself', async () => {
-    const peers = [streamOf(filesThat(true)), streamOf(filesThat(true))]
+    const peers = [await started('anser', true), await started('branta', true)]
     connect(peers[0], peers[1])
     connect(peers[1], peers[0])
     for (const { feed } of peers) feed.tokensOf(0, 0).catch(() => {})

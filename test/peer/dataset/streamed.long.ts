@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { cp, mkdir, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
+import { quoted } from '../../../src/base/node/shell.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
 import { formatOf, type StreamManifest } from '../../../src/peer/dataset/stream/dataset-stream.js'
 import { peerPaths, runPaths } from '../../../src/peer/store/run-paths.js'
@@ -292,6 +293,11 @@ describe('A run on a streamed dataset', () => {
     await rm(join(options.corpus, '4.json.gz'))
     const resumed = nest.start({ ...options, resume: true })
     await resumed.next('warning', ({ message }) => /4\.json\.gz is missing.*put it back/.test(message))
+    assert.ok(
+      warnings(resumed)
+        .join()
+        .includes(`--out ${quoted(nest.folder('anser'))} --new-data`),
+    )
     await localFolder(false)
     await resumed.next('warning', ({ message }) => /can be read again/.test(message))
     assert.doesNotMatch(warnings(resumed).join(), /goes on without/)

@@ -1,7 +1,9 @@
 // Keeps the latest blocks of a streamed dataset on disk: those that were read ahead, and those that a round may need again.
 
-import { mkdir, readdir, readFile, rm, stat, utimes } from 'node:fs/promises'
+import { rmSync } from 'node:fs'
+import { mkdir, readdir, readFile, stat, utimes } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { LRUCache } from 'lru-cache'
 import { contentName } from '../../../base/node/content-name.js'
 import type { ReadBlock } from '../../../protocol/inner/token-feed.js'
 import type { Block, Cursor } from '../../../protocol/inner/token-stream.js'
@@ -28,35 +30,29 @@ export function cachedBlocks(
   { dataset, maxBytes = blockCacheBytes, ...format }: CacheOptions,
 ): CachedBlocks {
   const reading = new Map<string, Promise<Block>>()
-  let listing: ReturnType<typeof filesIn> | undefined
-  let total = 0
+  const sizes = new LRUCache<string, number>({
+    maxSize: maxBytes,
+    sizeCalculation: (size) => Math.max(1, size),
+    disposeAfter: (_, name, why) => why === 'evict' && rmSync(join(folder, name), { force: true }),
+  })
+  let listing: Promise<void> | undefined
   const readOnce = async (name: string, get: () => Block | Promise<Block>): Promise<Block> => {
-    listing ??= filesIn(folder).then((files) => {
-      for (const size of files.values()) total += size
-      return files
+    listing ??= oldestFirst(folder).then((files) => {
+      for (const file of files) sizes.set(file.name, file.size)
     })
-    const files = await listing
+    await listing
     const path = join(folder, name)
-    // A damaged file is replaced.
-    const kept = files.has(name)
-      ? await readFile(path)
-          .then((bytes) => decodeBlock(bytes, format))
-          .catch(() => null)
-      : null
-    const block = kept ?? (await get())
-    const bytes = kept === null ? encodeBlock(block) : null
-    if (bytes === null) await utimes(path, new Date(), new Date()).catch(() => {})
-    else await store(path, bytes)
-    const size = bytes?.length ?? files.get(name) ?? 0
-    total += size - (files.get(name) ?? 0)
-    files.delete(name)
-    files.set(name, size)
-    for (const [old, oldSize] of files) {
-      if (total <= maxBytes) break
-      files.delete(old)
-      total -= oldSize
-      await rm(join(folder, old), { force: true })
-    }
+    if (sizes.get(name) !== undefined)
+      try {
+        await utimes(path, new Date(), new Date())
+        return decodeBlock(await readFile(path), format)
+      } catch {
+        // A file that is damaged or gone is replaced.
+      }
+    const block = await get()
+    const bytes = encodeBlock(block)
+    await store(path, bytes)
+    sizes.set(name, bytes.length)
     return block
   }
   return (shard, cursor, given) => {
@@ -79,10 +75,9 @@ async function store(path: string, bytes: Uint8Array): Promise<void> {
   }
 }
 
-/** The sizes of a folder's files by their names, the oldest first. */
-async function filesIn(folder: string): Promise<Map<string, number>> {
+async function oldestFirst(folder: string) {
   const described = async (name: string) => ({ name, ...(await stat(join(folder, name))) })
   const found = await Promise.allSettled((await readdir(folder).catch(() => [])).map(described))
   const files = found.flatMap((one) => (one.status === 'fulfilled' ? one.value : []))
-  return new Map(files.sort((a, b) => a.mtimeMs - b.mtimeMs).map(({ name, size }) => [name, size]))
+  return files.sort((a, b) => a.mtimeMs - b.mtimeMs)
 }

@@ -6,10 +6,11 @@ import { contentName } from '../../../base/node/content-name.js'
 import { bytesOfToken, type TokenArray } from '../../../base/tokens.js'
 import { Outage } from '../../../data/data-error.js'
 import { readerStamp } from '../../../data/manifest.js'
+import type { FileTimes } from '../../../data/stream/local-files.js'
 import type { Tokenizer } from '../../../data/tokenizers/tokenizer.js'
 import { MemberBlocks } from '../../../protocol/inner/member-blocks.js'
 import { keptInMemory, type ReadBlock, TokenFeed } from '../../../protocol/inner/token-feed.js'
-import type { Block, Cursor } from '../../../protocol/inner/token-stream.js'
+import type { Cursor } from '../../../protocol/inner/token-stream.js'
 import type { Mesh } from '../../../protocol/ports/mesh.js'
 import { canonicalJson } from '../../../protocol/swarmfile/canonical-json.js'
 import { type DataManifest, type Genesis, originsOf } from '../../../protocol/swarmfile/genesis.js'
@@ -51,12 +52,6 @@ function unlessOutage(error: unknown): null {
   throw error
 }
 
-type OwnFiles = Pick<ReaderThreads, 'read' | 'close'> &
-  Partial<Pick<ReaderThreads, 'doing' | 'isAwaited'>> & {
-    start(): unknown
-    readonly setup?: { readonly times: object }
-  }
-
 export class DatasetStream {
   readonly feed: TokenFeed
   readonly #own: OwnBlocks
@@ -71,7 +66,7 @@ export class DatasetStream {
 
   /** @param files null if this peer has none */
   constructor(
-    private readonly files: OwnFiles | null,
+    private readonly files: ReaderThreads | null,
     private readonly manifest: StreamManifest,
     readonly fileList: Uint8Array,
   ) {
@@ -80,7 +75,8 @@ export class DatasetStream {
     this.#own = new OwnBlocks(files?.read ?? (() => Promise.reject(noFiles)))
     this.#members = new MemberBlocks({ fetch: (...asked) => this.#mesh!.fetch(...asked) }, format, setTimeout)
     this.#local = this.#own.read
-    this.#read = keptInMemory(this.#supply, blocksInMemory)
+    // A simulation is never started, and fails in an outage, as it has no members to turn to.
+    this.#read = keptInMemory(this.#own.read, blocksInMemory)
     this.feed = new TokenFeed({
       read: (shard, cursor) => this.#read(shard, cursor),
       blockTokens,
@@ -91,15 +87,24 @@ export class DatasetStream {
     if (files !== null) files.isAwaited = () => this.feed.wait !== undefined
   }
 
-  /** Gets ready for rounds. */
-  async start(paths: Pick<PeerPaths, 'blocks' | 'cursors'>, genesis: Genesis): Promise<void> {
+  /** When this machine's files were last modified. */
+  get times(): FileTimes {
+    return this.files?.setup.times ?? {}
+  }
+
+  /** Gets ready for rounds. @param folder the run's, if this peer is its founder */
+  async start(
+    paths: Pick<PeerPaths, 'blocks' | 'cursors'>,
+    genesis: Genesis,
+    folder?: string,
+  ): Promise<void> {
     const { content, stream, packing } = this.manifest
     const { run } = genesis
     this.feed.useFor((packing?.context ?? predictionsOf(run.model)) * run.inner.batch, originsOf(genesis))
     const keyOf = (facts: object) => contentName(new TextEncoder().encode(canonicalJson(facts))).slice(0, 16)
     const listed = keyOf({ content, stream, packing, readerStamp })
     // The list of a large dataset does not show every edit. After one, a run begins a stage, and a site just goes on.
-    const dataset = keyOf({ listed, edition: isPrivate(run) ? this.files?.setup?.times : stageOf(genesis) })
+    const dataset = keyOf({ listed, edition: isPrivate(run) ? this.times : stageOf(genesis) })
     this.#local = cachedBlocks(paths.blocks, this.#own.read, { ...formatOf(this.manifest), dataset })
     const own = isPrivate(run) ? await ownCursors(paths.cursors, listed) : null
     if (own !== null) this.feed.restore(own.known)
@@ -110,7 +115,7 @@ export class DatasetStream {
       await own?.add(block.next)
       return block
     }
-    this.files?.start()
+    this.files?.prepare(folder)
   }
 
   /** Lets replicas supply the blocks that this peer cannot read. */
@@ -126,12 +131,10 @@ export class DatasetStream {
   /** Waits until this peer's files or a member give the block. */
   readonly #supply: ReadBlock = async (shard, cursor) => {
     this.#shard = shard
-    let own = null as Block | null
-    const block = await this.#members.read(shard, cursor, async () => {
-      own = await this.#local(shard, cursor).catch(unlessOutage)
-      return own
-    })
-    if (own === null) await this.#local(shard, cursor, block).catch(unlessOutage)
+    const fromFiles = () => this.#local(shard, cursor).catch(unlessOutage)
+    const block = await this.#members.read(shard, cursor, fromFiles)
+    // A member's block is cached too.
+    await this.#local(shard, cursor, block).catch(unlessOutage)
     return block
   }
 

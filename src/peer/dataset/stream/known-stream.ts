@@ -28,12 +28,12 @@ export type StreamPaths = Pick<RunPaths, 'fileList' | 'fileTimes' | 'validationS
 export interface StreamFiles {
   readonly fileList: Uint8Array
   readonly heldOut: TokenArray
-  readonly times?: FileTimes
 }
 
 export async function storeStreamFiles(
   paths: StreamPaths,
-  { fileList, heldOut, times = {} }: StreamFiles,
+  { fileList, times = {} }: Pick<StreamFiles, 'fileList'> & { readonly times?: FileTimes },
+  heldOut: TokenArray,
 ): Promise<void> {
   await mkdir(dirname(paths.fileList), { recursive: true })
   await writeFileAtomically(paths.fileList, [fileList])
@@ -72,7 +72,7 @@ export async function fetchStreamFiles(wanted: CorpusFetch, manifest: StreamMani
   return { fileList, heldOut: onSharedMemory(heldOut, isWide) }
 }
 
-/** Compares a corpus with the sources of a list, in their order. Those on the hub may be at another commit. @throws ChangedFile */
+/** Compares a corpus with the sources of a list, in their order. Those on the hub may be at another commit. @throws Outage if a file has changed */
 async function compareSources({ sources }: FileList, corpus: string, copy: LocalCopy) {
   const given = sourcesOf(corpus).map((source) => source.corpus)
   const found = sources.map((source, i) => {
@@ -155,13 +155,8 @@ export async function knownStream(
     ? new ReaderThreads({ data, fileList, places, times, texts, format }, (message) => reporter.warn(message))
     : null
   const stream = new DatasetStream(source, manifest, fileList)
-  return streamedDataset(
-    stream,
-    manifest,
-    heldOut,
-    await openRunTokenizer(data),
-    corpus ?? "the run's dataset",
-  )
+  const tokenizer = await openRunTokenizer(data)
+  return streamedDataset(stream, manifest, heldOut, tokenizer, corpus ?? "the run's dataset")
 }
 
 function otherDataset(corpus: string, { sources }: FileList): UserError {

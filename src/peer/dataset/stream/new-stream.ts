@@ -9,7 +9,7 @@ import type { CorpusListener } from '../../../data/corpus/source.js'
 import { summarizeSample } from '../../../data/corpus/summary.js'
 import { dataManifest, nameOfTokens, readerStamp } from '../../../data/manifest.js'
 import { fileListBytes } from '../../../data/stream/file-list.js'
-import { type FileTimes, timesOf } from '../../../data/stream/local-files.js'
+import { timesOf } from '../../../data/stream/local-files.js'
 import { HasConversations } from '../../../data/stream/passages.js'
 import type { FoundSource } from '../../../data/stream/source-sampler.js'
 import { surveyDataset } from '../../../data/stream/survey.js'
@@ -21,6 +21,7 @@ import { predictionsOf } from '../../../training/model/config.js'
 import { DatasetStream, formatOf } from './dataset-stream.js'
 import { pieceCache } from './piece-cache.js'
 import { ReaderThreads } from './reader-threads.js'
+import type { ReaderSetup } from './reader-worker.js'
 
 /** A block takes less than a second to tokenize. */
 const usualBlockTokens = 2 ** 18
@@ -36,11 +37,7 @@ export const suitsStreaming = ({ stop }: RunConfig, [{ files }]: readonly FoundS
   stop.tokens !== undefined && isLarge(files.train)
 
 /** What a survey has found, until the size of the rows is known and blocks can be read. */
-export interface Surveyed {
-  readonly fileList: Uint8Array
-  readonly places: readonly string[]
-  readonly times: FileTimes
-  readonly texts: string
+export interface Surveyed extends Omit<ReaderSetup, 'data' | 'format'> {
   readonly heldOut: TokenArray
   /** The estimated number of training tokens in all files. */
   readonly tokens: number
@@ -61,13 +58,8 @@ export async function surveyedDataset(
       `a mixture can have at most ${maxSources} sources, each with a weight above 0`,
       'leave some out, or combine them in a folder',
     )
-  const options = {
-    ...data,
-    seed,
-    tokenizer,
-    cache: pieceCache(texts, data, tokenizer),
-    progress: listener.reading,
-  }
+  const cache = pieceCache(texts, data, tokenizer)
+  const options = { ...data, seed, tokenizer, cache, progress: listener.reading }
   let isApart = false as boolean
   const survey = await surveyDataset(sources, options).catch((error) => {
     if (!(error instanceof HasConversations) || sources.length > 1) throw error
@@ -109,7 +101,7 @@ export async function surveyedDataset(
 /** Opens the stream of a dataset that has been surveyed. @param known its manifest, with the size of its rows */
 export function newStream(
   { data, model }: RunConfig,
-  { fileList, places, times, texts, heldOut, tokens }: Surveyed,
+  { heldOut, tokens, ...files }: Surveyed,
   known: DataManifest,
   listener: CorpusListener,
 ) {
@@ -119,9 +111,7 @@ export function newStream(
   const rows = Math.ceil(Math.min(usualBlockTokens, tokens / data.shards / leastBlocks) / inRow)
   const stream = { heldOut: nameOfTokens([heldOut]), blockTokens: context * Math.max(2, rows), tokens }
   const manifest = { ...known, stream }
-  const threads = new ReaderThreads(
-    { data, fileList, places, times, texts, format: formatOf(manifest) },
-    (message) => listener.warn(message),
-  )
-  return { manifest, stream: new DatasetStream(threads, manifest, fileList) }
+  const setup = { ...files, data, format: formatOf(manifest) }
+  const threads = new ReaderThreads(setup, (message) => listener.warn(message))
+  return { manifest, stream: new DatasetStream(threads, manifest, files.fileList) }
 }

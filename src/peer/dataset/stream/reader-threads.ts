@@ -26,6 +26,7 @@ export class ReaderThreads {
   /** Each shard keeps its thread, which has its files open. */
   readonly #threadOfShard = new Map<number, number>()
   readonly #topics = new Set<string>()
+  #folder: string | undefined
   #isClosed = false
 
   constructor(
@@ -40,17 +41,26 @@ export class ReaderThreads {
       const isFull = this.#threads.length === maxThreads
       this.#threadOfShard.set(shard, idle >= 0 ? idle : isFull ? shard % maxThreads : this.#threads.length)
     }
-    const block = this.start(this.#threadOfShard.get(shard)).call('read', [shard, cursor, this.#wasAwaited])
+    const block = this.#thread(this.#threadOfShard.get(shard)!).call('read', [
+      shard,
+      cursor,
+      this.#wasAwaited,
+    ])
     return block.finally(() => {
       this.#wasAwaited = this.isAwaited()
     })
   }
 
-  /** Starts a thread unless it is running. It takes a moment to load the tokenizer. */
-  start(index = 0): ServiceThread<ReaderService> {
+  /** Starts the first thread, which takes a moment to load the tokenizer. @param folder the founder's, for remedies */
+  prepare(folder?: string): void {
+    this.#folder = folder
+    this.#thread(0)
+  }
+
+  #thread(index: number): ServiceThread<ReaderService> {
     if (this.#threads[index]?.hasEnded !== false)
       this.#threads[index] = new ServiceThread(new URL('./reader-worker.js', import.meta.url), {
-        workerData: this.setup,
+        workerData: { ...this.setup, folder: this.#folder },
         deserialize,
         resourceLimits,
         onNotice: (notice) => this.#hear(notice as ReaderNotice),

@@ -1,5 +1,6 @@
 // The thread that reads and tokenizes the blocks of a streamed dataset.
 import { parentPort, workerData } from 'node:worker_threads'
+import { quoted } from '../../../base/node/shell.js'
 import { type Report, serve } from '../../../base/node/thread-calls.js'
 import { documentReader } from '../../../data/corpus/source.js'
 import { usualColumn } from '../../../data/formats/columns.js'
@@ -39,21 +40,24 @@ export interface ReaderService {
 
 const tell = (notice: ReaderNotice): void => parentPort?.postMessage({ notice } satisfies Report)
 
-async function openReader(setup: ReaderSetup): Promise<ReaderService> {
-  const { data, places, times, format } = setup
+/** @param setup has the run's folder if this peer is the founder */
+async function openReader(setup: ReaderSetup & { readonly folder?: string }): Promise<ReaderService> {
+  const { data, places, times, format, folder } = setup
   const list = parseFileList(setup.fileList)
   const tokenizer = await openRunTokenizer(data)
   const tokenizers = new TokenizerThreads(data, tokenizer, format.packing !== undefined)
   const isSite = isPrivate({ data })
   const newData = isSite
     ? 'stop this peer and resume it, to go on with the files as they are then'
-    : 'let the founder stop the run and go on with the new data: skein up --resume --out RUN-FOLDER --new-data'
+    : `${folder ? '' : 'let the founder '}stop the run and go on with the new data: skein up --resume --out ${folder ? quoted(folder) : 'RUN-FOLDER'} --new-data`
   const sources = listedSources(list, {
     ...{ tokenizer, format, tokenize: tokenizers.tokenize },
     reading: { column: data.column ?? usualColumn, template: data.template },
     documents: documentReader(data, tokenizer),
     open: list.sources.map(({ address }, i) =>
-      address === undefined ? localFiles(places[i], { times, newData, isSite }) : hubFiles(address, data),
+      address === undefined
+        ? localFiles(places[i], { times, newData, isSite })
+        : hubFiles(address, data, newData),
     ),
     cache: pieceCache(setup.texts, data, tokenizer),
     progress: ({ name }, share) =>
