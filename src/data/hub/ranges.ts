@@ -45,13 +45,9 @@ export function rangesOf(
     const remedy = place.isStreaming
       ? `check that this machine reaches ${place.endpoint} and the download servers that it redirects to`
       : 'run the command again: it continues from there'
-    if (isRefusal(cause) && [404, 410].includes(cause.statusCode))
-      return new NotOnHub(
-        `${message}: it was not found at commit ${revision} (${cause.statusCode})`,
-        remedy,
-        cause,
-      )
-    return new Outage(`${message}: ${reasonOf(cause)}`, remedy, cause)
+    const isGone = isRefusal(cause) && [404, 410].includes(cause.statusCode)
+    const why = isGone ? `it was not found at commit ${revision} (${cause.statusCode})` : reasonOf(cause)
+    return new (isGone ? NotOnHub : Outage)(`${message}: ${why}`, remedy, cause)
   }
   return async (start, end) => {
     checkOnline(`${name}/${path}`, place)

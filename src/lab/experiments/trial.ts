@@ -155,7 +155,11 @@ async function prepare(written: SwarmFile, options: TrialOptions): Promise<Trial
 /** Executes the run with real gradients. */
 async function compute(trial: Trial, record: TrialOptions['record']): Promise<void> {
   const { file, texts, run, options } = trial
-  const { open = openTrainer, folder, signal } = options
+  const { open = openTrainer, folder } = options
+  const signal = AbortSignal.any([
+    options.signal,
+    ...trial.streams.flatMap((one) => one?.simulation.signal ?? []),
+  ])
   const warn = (message: string) =>
     record({ time: timeAt(0), peer: file.peers[0].name, type: 'warning', message })
   const trainers: TrialTrainer[] = []

@@ -1,8 +1,10 @@
 // Running a swarm file in virtual time with real gradients.
 import assert from 'node:assert/strict'
+import { rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { loadTrainedModel } from '../../../src/peer/checkpoints/trained-model.js'
 import { type RunRecord, recordsOf } from '../../../src/protocol/records.js'
+import { documents, jsonLines } from '../../data/stream/streams.js'
 import { withFolder } from '../../peer/store/folders.js'
 import { four, Trials } from './trials.js'
 
@@ -24,6 +26,16 @@ describe('In virtual time', () => {
     it('produces identical records when repeated', async () => {
       assert.deepEqual(await trials.records(four), records)
     })
+
+    it('fails with the cause if a file of its streamed dataset goes missing', () =>
+      withFolder(async (folder) => {
+        const corpus = join(folder, 'a.jsonl')
+        await writeFile(corpus, jsonLines(documents('web', 2_000)))
+        const open: typeof trials.open = (...asked) => rm(corpus).then(() => trials.open!(...asked))
+        await assert.rejects(trials.run(four, ['run.data.tokens=20000'], { corpus, open }), {
+          message: /a\.jsonl is missing/,
+        })
+      }))
 
     it('records every step with its virtual time', () => {
       const [first] = recordsOf(records, 'assigned').filter(({ worker }) => worker === 'south-2')

@@ -48,12 +48,6 @@ describe('A peer that cannot read its files', () => {
     return stream
   }
 
-  it('fails with the cause and the remedy if it is only simulated', () =>
-    assert.rejects(streamOf(true).feed.tokensOf(0, 0), {
-      message: 'a.txt is missing',
-      remedy: 'put it back',
-    }))
-
   it('tries them again only after a pause, and goes back to them once they work', async () => {
     const files = filesThat(true)
     let now = 0

@@ -54,6 +54,8 @@ function unlessOutage(error: unknown): null {
 
 export class DatasetStream {
   readonly feed: TokenFeed
+  /** A simulation never calls `start`, and has no members to turn to. So it ends with the first error. */
+  readonly simulation = new AbortController()
   readonly #own: OwnBlocks
   readonly #members: MemberBlocks
   #mesh: Pick<Mesh, 'fetch'> | undefined
@@ -75,8 +77,12 @@ export class DatasetStream {
     this.#own = new OwnBlocks(files?.read ?? (() => Promise.reject(noFiles)))
     this.#members = new MemberBlocks({ fetch: (...asked) => this.#mesh!.fetch(...asked) }, format, setTimeout)
     this.#local = this.#own.read
-    // A simulation is never started, and fails in an outage, as it has no members to turn to.
-    this.#read = keptInMemory(this.#own.read, blocksInMemory)
+    const simulated: ReadBlock = (shard, cursor) => {
+      const block = this.#own.read(shard, cursor)
+      block.catch((error) => this.simulation.abort(error))
+      return block
+    }
+    this.#read = keptInMemory(simulated, blocksInMemory)
     this.feed = new TokenFeed({
       read: (shard, cursor) => this.#read(shard, cursor),
       blockTokens,
