@@ -43,7 +43,8 @@ export function areMany(files: readonly ListedFile[]): boolean {
   return total > many.bytes && files.every((file) => !isReadInOrder(file) || file.bytes <= total / many.files)
 }
 
-export const areLarge = (files: readonly ListedFile[]): boolean => bytesOf(files) > many.bytes
+/** Beside such training files, validation files are read through only if that takes no more than some seconds. */
+export const areLarge = (validation: readonly ListedFile[]): boolean => bytesOf(validation) > 2 ** 25
 
 const usualGrowth = 3
 const growthSample = { bytes: 2 ** 18, atOnce: 2 ** 14, files: 12 }
