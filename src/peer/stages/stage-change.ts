@@ -12,6 +12,7 @@ import { writeFileAtomically } from '../store/atomic.js'
 import { lockPeer, waitForLock } from '../store/folder-lock.js'
 import { peerPaths, runPaths } from '../store/run-paths.js'
 import { listVersions } from '../store/versioned-files.js'
+import { moveValidationSet } from '../upgrade/validation-set.js'
 import {
   archive,
   handoverMark,
@@ -80,6 +81,7 @@ async function moveNextIn(folder: string): Promise<void> {
   const archived = runPaths(stageFolder(folder, stageOf(genesis)))
   if (compareStages(genesis, next) < 0 && !existsSync(archived.genesis)) {
     const { version } = next.handover
+    await moveValidationSet(own)
     await markFinished(own.checkpoints, version)
     // A member may have trained on without the founder.
     const abandoned = (await listVersions(own.checkpoints)).filter((one) => one.version > version)

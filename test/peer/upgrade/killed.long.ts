@@ -108,6 +108,9 @@ describe('A migration that is killed', () => {
   it('of a run that was read in parts loses nothing', () =>
     assertSurvives(stored('features/parts'), resumeOf('wren', writeTexts(place.folder))))
 
+  it('of a stream loses nothing', () =>
+    assertSurvives(stored('features/stream'), resumeOf('wren', writeTexts(place.folder))))
+
   it('of a member that follows its founder loses nothing', async () => {
     const [founder, member] = [stored('features/hierarchy', 'founder'), stored('features/hierarchy')]
     await resumeOf('anser', text())(founder)
