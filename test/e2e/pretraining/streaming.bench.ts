@@ -1,10 +1,10 @@
 // Pretrains with real processes on a dataset of 317 GB, which a hub on loopback makes up from the sentences of a text.
 // SKEIN_MAIN_CORPUS names that text, and SKEIN_TOKENIZER a tokenizer.json whose speed is to be measured.
 import assert from 'node:assert/strict'
-import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { gzipSync } from 'node:zlib'
 import { median, sum } from '../../../src/base/statistics.js'
 import { sectionsOf } from '../../../src/data/stream/sections.js'
 import { gpt2 } from '../../../src/data/tokenizers/gpt2.js'
@@ -18,7 +18,6 @@ import { decodeBlock } from '../../../src/protocol/wire/block.js'
 import { type Running, Workplace } from '../../cli/processes.js'
 import { HubServer } from '../../data/hub/hub-server.js'
 import { documentsIn, webDataset } from '../../data/hub/web-dataset.js'
-import { jsonLines } from '../../data/stream/streams.js'
 
 const minutes = 60_000
 const corpus = ['--corpus', 'hf://allenai/c4/en']
@@ -87,27 +86,18 @@ describe('Streaming', () => {
       say(`${what}: ${median(seconds).toFixed(1)} s`)
   })
 
-  it('feeds a worker from one core', async () => {
+  it('feeds a worker that always waits for its tokens', async () => {
     const tokenizer = process.env.SKEIN_TOKENIZER ?? assert.fail('set SKEIN_TOKENIZER to a tokenizer.json')
-    const documents = textOf().match(/[\s\S]{1,2000}\S*/g)!
-    const folder = join(place.folder, 'web')
-    mkdirSync(folder)
-    for (let file = 0; file < 8; file++)
-      writeFileSync(
-        join(folder, `${file}.json.gz`),
-        gzipSync(jsonLines(documents.filter((_, i) => i % 8 === file))),
-      )
-    const run = runSchema.parse({ data: { tokenizer, tokens: 1e6, shards: 1 } })
-    const { stream, manifest } = await loadDataset(run, folder, undefined, { mayStream: true })
-    const { blockTokens, tokens } = manifest.stream!
-    await stream!.feed.tokensOf(0, 0)
-    const [before, blocks] = [process.cpuUsage(), Math.floor((0.8 * tokens) / blockTokens)]
-    await stream!.feed.tokensOf(0, blocks)
-    const { user, system } = process.cpuUsage(before)
+    const run = runSchema.parse({ data: { tokenizer } })
+    const { stream, manifest } = await loadDataset(run, corpus[1], undefined, { mayStream: true })
+    const [warmBlocks, blocks] = [24, 48]
+    await stream!.feed.tokensOf(0, warmBlocks)
+    const began = performance.now()
+    await stream!.feed.tokensOf(0, warmBlocks + blocks)
+    const seconds = (performance.now() - began) / 1000
     await stream!.close()
-    say(
-      `${Math.round((1e6 * blocks * blockTokens) / (user + system))} tokens per second of processor time, over ${blocks * blockTokens} tokens`,
-    )
+    const rate = Math.round((blocks * manifest.stream!.blockTokens) / seconds)
+    say(`${rate} tokens per second on ${availableParallelism()} cores, which the hub shares`)
   })
 
   it('tokenizes little more than four workers train on', async () => {
