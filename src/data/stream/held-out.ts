@@ -23,7 +23,7 @@ export interface HeldOut {
 }
 
 export interface Choice {
-  /** The share of the source to hold out, unless that is more than a validation set. */
+  /** The share of the source to hold out, unless that is more than a validation set; unlimited for validation files. */
   readonly share: number
   /** Longer documents are held out in pieces, like plain text, as a few whole ones would be no even sample. */
   readonly longestDocument: number

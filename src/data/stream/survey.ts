@@ -71,7 +71,7 @@ async function surveySource(source: FoundSource, share: number, options: SurveyO
     files.heldOut.length === 0
       ? heldOutOf(windows, { share: heldOut, longestDocument, tokenize })
       : heldOutOf(measuredWindows(await sampler.sample(files.heldOut, 2 * heldBytes, train), tokenize), {
-          ...{ share: 2, longestDocument: 0, tokenize },
+          ...{ share: Number.POSITIVE_INFINITY, longestDocument: 0, tokenize },
         })
   const seen = windows.flatMap(({ pieces }) => pieces)
   const lost = bytesIn(seen.filter((piece) => held.hashes.has(hashOf(piece)))) / bytesIn(seen)
