@@ -2,6 +2,7 @@
 import { type ColumnChunk, type DecodedArray, readOffsetIndex } from 'hyparquet'
 import { parquetHeader, readPage } from 'hyparquet/src/column.js'
 import { convert } from 'hyparquet/src/convert.js'
+import pLimit from 'p-limit'
 import { sum } from '../../base/statistics.js'
 import type { DataFile } from '../corpus/data-file.js'
 
@@ -9,6 +10,8 @@ import type { DataFile } from '../corpus/data-file.js'
 const headerBytes = 2 ** 14
 /** A column up to this size is fetched with one request. */
 const smallBytes = 2 ** 18
+/** A page is in memory several times while it is fetched and decoded, and a stream begins with many at once. */
+const decoding = pLimit(4)
 
 interface Page {
   readonly start: number
@@ -67,7 +70,7 @@ export class ColumnPages {
       if (page === undefined) throw new Error(`its column ${this.decoder.pathInSchema[0]} lacks some rows`)
       const first = page.endRow <= from ? page.endRow : Math.min(from, endRow)
       const kept = values.slice(first - row)
-      if (!(page.endRow <= from)) await this.#decode(page, kept)
+      if (!(page.endRow <= from)) await decoding(() => this.#decode(page, kept))
       // The last list of a page without a count may go on in the next one.
       const open = first + kept.length !== page.endRow && page.end < this.#end ? 1 : 0
       this.#decoded = { values: kept, row: first, endRow: first + kept.length - open, page: index + 1 }
