@@ -27,6 +27,7 @@ describe('The threads that tokenize a stream', () => {
   it('double while training waits for them, and give the same tokens', async () => {
     const threads = await afterBlocks(500, 10, true)
     assert.equal(threads.count, 2)
+    await threads.loaded
     const read = await Promise.all(Array.from({ length: 5 }, () => threads.tokenize(passage)))
     assert.deepEqual(read.map(byteTokenizer.decode), Array(5).fill('fly south.'))
   })
