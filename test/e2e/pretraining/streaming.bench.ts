@@ -1,7 +1,7 @@
 // Pretrains with real processes on a dataset of 317 GB, which a hub on loopback makes up from the sentences of a text.
 // SKEIN_MAIN_CORPUS names that text, and SKEIN_TOKENIZER a tokenizer.json whose speed is to be measured.
 import assert from 'node:assert/strict'
-import { cpSync, readdirSync, readFileSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
@@ -18,6 +18,7 @@ import { decodeBlock } from '../../../src/protocol/wire/block.js'
 import { type Running, Workplace } from '../../cli/processes.js'
 import { HubServer } from '../../data/hub/hub-server.js'
 import { documentsIn, webDataset } from '../../data/hub/web-dataset.js'
+import { jsonLines } from '../../data/stream/streams.js'
 
 const minutes = 60_000
 const corpus = ['--corpus', 'hf://allenai/c4/en']
@@ -88,16 +89,20 @@ describe('Streaming', () => {
 
   it('feeds a worker that always waits for its tokens', async () => {
     const tokenizer = process.env.SKEIN_TOKENIZER ?? assert.fail('set SKEIN_TOKENIZER to a tokenizer.json')
-    const run = runSchema.parse({ data: { tokenizer } })
-    const { stream, manifest } = await loadDataset(run, corpus[1], undefined, { mayStream: true })
-    const [warmBlocks, blocks] = [24, 48]
+    const documents = textOf().match(/[\s\S]{1,2000}\S*/g)!
+    const numbered = Array.from({ length: 60_000 }, (_, i) => `${i} ${documents[i % documents.length]}`)
+    const path = join(place.folder, 'web.jsonl')
+    writeFileSync(path, jsonLines(numbered))
+    const run = runSchema.parse({ data: { tokenizer, tokens: 1e9, shards: 1 } })
+    const { stream, manifest } = await loadDataset(run, path, undefined, { mayStream: true })
+    const [warmBlocks, blocks] = [48, 48]
     await stream!.feed.tokensOf(0, warmBlocks)
     const began = performance.now()
     await stream!.feed.tokensOf(0, warmBlocks + blocks)
     const seconds = (performance.now() - began) / 1000
     await stream!.close()
     const rate = Math.round((blocks * manifest.stream!.blockTokens) / seconds)
-    say(`${rate} tokens per second on ${availableParallelism()} cores, which the hub shares`)
+    say(`${rate} tokens per second on ${availableParallelism()} cores`)
   })
 
   it('tokenizes little more than four workers train on', async () => {
