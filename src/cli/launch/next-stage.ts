@@ -29,6 +29,7 @@ import { clean } from '../../views/format/format.js'
 import type { Io } from '../io.js'
 import { assignmentsFrom } from '../options/from-option.js'
 import type { RunOptions } from '../options/run-options.js'
+import { withProgress } from '../output/progress.js'
 import { logOwnerOf } from '../recovery-target.js'
 import { endOfRun } from '../supervisor/previous-events.js'
 
@@ -52,7 +53,15 @@ function dataAsked({ run: { data } }: Genesis, run: RunConfig, { corpus }: RunOp
   return { ...layout, corpus: corpus ?? run.data.corpus }
 }
 
-async function hasNewData(folder: string, genesis: Genesis, run: RunConfig, options: StageOptions) {
+/** Reading a large dataset takes a while. */
+async function changeTo(folder: string, genesis: Genesis, data: DataConfig, io: Io) {
+  const { changeOfData } = await import('../../peer/stages/other-data.js')
+  return withProgress(io, `reading ${data.corpus}`, (reading) =>
+    changeOfData(folder, genesis, data, { ...silentListener, reading, found: checkReadable }),
+  )
+}
+
+async function hasNewData(folder: string, genesis: Genesis, run: RunConfig, options: StageOptions, io: Io) {
   const asked = dataAsked(genesis, run, options)
   const { corpus } = asked
   const { data } = genesis.run
@@ -64,8 +73,7 @@ async function hasNewData(folder: string, genesis: Genesis, run: RunConfig, opti
     const { hasStoredSources } = await import('../../peer/dataset/stream/known-stream.js')
     if (hasOtherSplits || !(await hasStoredSources(runPaths(folder), corpus))) return true
     // A stream ignores added files unless it is asked to take them.
-    const { changeOfData } = await import('../../peer/stages/other-data.js')
-    return options.newData === true && (await changeOfData(folder, genesis, asked, silentListener)) !== null
+    return options.newData === true && (await changeTo(folder, genesis, asked, io)) !== null
   }
   const { hasOtherTokens } = await import('../../peer/upgrade/tokens.js')
   return hasOtherTokens(folder, genesis, asked)
@@ -82,11 +90,8 @@ async function handOverToNewData(
   io: Io,
   check: StageCheck,
 ): Promise<void> {
-  const [{ handOver }, { changeOfData }] = await Promise.all([
-    import('../../peer/stages/handover.js'),
-    import('../../peer/stages/other-data.js'),
-  ])
-  const change = await changeOfData(folder, genesis, data, { ...silentListener, found: checkReadable })
+  const { handOver } = await import('../../peer/stages/handover.js')
+  const change = await changeTo(folder, genesis, data, io)
   if (change === null) return void io.stderr.write(unchanged)
   await check(change.genesis)
   const next = await handOver(folder, genesis, change)
@@ -133,7 +138,7 @@ export async function beginNextStage<Options extends StageOptions>(
     if (options.newData) await handOverToNewData(folder, genesis, dataAsked(genesis, run, options), io, check)
     return null
   }
-  if (!(await hasNewData(folder, genesis, run, options))) {
+  if (!(await hasNewData(folder, genesis, run, options, io))) {
     if (options.newData) io.stderr.write(unchanged)
     return null
   }
