@@ -58,9 +58,10 @@ describe('A run that is handed over to a stage on other data', () => {
       stop: { versions: 60 },
       checkpoints: { everyVersions: 2, keep: 100 },
     })
-    const first = found(swarm)
+    // A signal may stop a peer between the commit of a version and its digest, which is compared below.
+    const first = nest.start({ name: 'anser', founder: true, swarm, stopAfter: 5 })
     const member = nest.start({ name: 'branta', ...(await ticketOf(first)), corpus: null })
-    await stopAt(5, first, member)
+    await Promise.all([first.ended, member.ended])
     const { run } = first.of('run-started')[0]
     const last = first.of('digest').at(-1)!
     const before = await ledgerOf('anser')
