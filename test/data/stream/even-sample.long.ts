@@ -11,12 +11,8 @@ const isEven = (ratios: readonly number[]) => ratios.every((ratio) => ratio >= 0
 
 describe('A streamed dataset', () => {
   const write = datasetFolder()
-  let datasets = 0
   async function check(shape: Shape, bytes: number) {
-    const name = String(datasets++)
-    const inOwnFolder = (files: Readonly<Record<string, Uint8Array>>) =>
-      `${write(Object.fromEntries(Object.entries(files).map(([file, own]) => [`${name}/${file}`, own])))}/${name}`
-    const found = await measureStream(shape, bytes, inOwnFolder)
+    const found = await measureStream(shape, bytes, write)
     const shown = JSON.stringify(found)
     assert.ok(Math.abs(found.estimate - 1) < 0.15, shown)
     assert.ok(found.size > 0.97 && found.size < 1.05 && found.trained > 0.85, shown)
@@ -25,13 +21,11 @@ describe('A streamed dataset', () => {
     return found
   }
 
-  it('is estimated, sampled and held out rightly, whatever its format, order, copies and lengths', () =>
-    fc.assert(
-      fc.asyncProperty(shapes, async (shape) => {
-        await check(shape, shape.length === 'short' ? 1e6 : 6e6)
-      }),
-      { numRuns: 16, endOnFailure: true, unbiased: true },
-    ))
+  // Each case takes some seconds, and so is a test of its own.
+  for (const shape of fc.sample(shapes, { numRuns: 16, unbiased: true }))
+    it(`is estimated, sampled and held out rightly: ${JSON.stringify(shape)}`, async () => {
+      await check(shape, shape.length === 'short' ? 1e6 : 6e6)
+    })
 
   for (const [format, length, bytes] of [
     ['jsonl', 'web', 12e6],
