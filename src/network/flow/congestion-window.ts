@@ -42,6 +42,8 @@ export class CongestionWindow {
   #roundTripMs = Number.POSITIVE_INFINITY
   #rates: number[] = []
   #isGrowing = false
+  /** The most that has arrived in less time than a sample takes. A fast path may never be busy for longer. */
+  #burstBytes = 0
   /** The latest batch of probes that returned together. */
   #lastReturns: { position: number; atMs: number; readonly firstMs: number } | null = null
   #sampleFrom: { readonly position: number; readonly atMs: number } | null = null
@@ -66,7 +68,7 @@ export class CongestionWindow {
 
   get budget(): number {
     const rate = this.rate
-    if (rate === null) return INITIAL_BUDGET_BYTES
+    if (rate === null) return Math.max(INITIAL_BUDGET_BYTES, this.#burstBytes)
     const roundTrip = Number.isFinite(this.#roundTripMs) ? this.#roundTripMs / 1000 : 0
     const times = this.#isGrowing ? OF_ROUND_TRIP.growing : OF_ROUND_TRIP.usual
     return Math.max(MIN_BUDGET_BYTES, rate * Math.max(BUDGET_SECONDS, times * roundTrip))
@@ -125,7 +127,10 @@ export class CongestionWindow {
     if (this.#lastReturns === null) return
     const { position, atMs } = this.#lastReturns
     const from = this.#sampleFrom
-    if (from !== null && atMs - from.atMs < SAMPLE_MS) return
+    if (from !== null && atMs - from.atMs < SAMPLE_MS) {
+      this.#burstBytes = Math.max(this.#burstBytes, position - from.position)
+      return
+    }
     if (from !== null) {
       const rate = ((position - from.position) / (atMs - from.atMs)) * 1000
       this.#isGrowing = rate > GROWTH * Math.max(0, ...this.#rates)

@@ -56,6 +56,18 @@ describe('Bytes in flight', () => {
     )
   })
 
+  it('grow on a fast path that is never busy long enough for a sample, but not on a slow one', () => {
+    const budgetAfter = (bytesPerSecond: number) => {
+      const window = new CongestionWindow()
+      fill(window, bytesPerSecond, 1, 60)
+      assert.equal(window.rate, null)
+      return window.budget
+    }
+    const fast = budgetAfter(100e6)
+    assert(fast > 2e6 && fast < 0.2 * 100e6, `${fast} bytes`)
+    assert.equal(budgetAfter(1e6), INITIAL_BUDGET_BYTES)
+  })
+
   it('do not suggest a fast path when a busy peer returns several probes at once', () => {
     const window = new CongestionWindow()
     const pending: number[] = []
