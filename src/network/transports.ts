@@ -2,7 +2,9 @@
 import { tcp } from '@libp2p/tcp'
 import { isByWebRtc, isLanOnly } from '../protocol/ports/paths.js'
 
-export const transports = [tcp()]
+/** With Node's default, every encrypted frame fills the socket, which stops and wakes all streams of the connection. */
+const socket = { noDelay: true, highWaterMark: 2 ** 20 }
+export const transports = [tcp({ dialOpts: socket, listenOpts: socket })]
 
 /** Timeout for dialing one address. Between busy machines a handshake takes seconds. */
 export const dialTimeoutMs = 10_000

@@ -4,6 +4,7 @@ import type { PeerId } from '../../base/ids.js'
 import type { Purpose } from '../../protocol/ports/mesh.js'
 import type { Budget } from './budget.js'
 import type { Links } from './links.js'
+import { widen } from './muxer.js'
 import type { TrafficCounter } from './traffic.js'
 
 const arrivals = new WeakMap<Stream, number>()
@@ -27,6 +28,7 @@ export class Meter {
    * data away from the real reader.
    */
   attach(stream: Stream, peer: PeerId, purpose: Purpose): Stream {
+    if (purpose !== 'control') widen(stream)
     const send = stream.send.bind(stream)
     const close = stream.close.bind(stream)
     const dispatch = stream.dispatchEvent.bind(stream)

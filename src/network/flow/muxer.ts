@@ -1,11 +1,21 @@
 // The stream multiplexer. Only the window of a stream slows down its sender, so a busy receiver may still get
 // a full window of data. libp2p resets a stream that has more unread data than its buffer allows, so the
 // buffer is as large as the window.
-import type { MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
+import type { MessageStream, Stream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
 import { yamux } from '@libp2p/yamux'
 
 /** Bytes of one stream in flight or unread: 100 ms of a 300 Mbit/s line. */
 const WINDOW_BYTES = 4 * 2 ** 20
+/** The same for the vectors of members: 130 ms of a 1 Gbit/s line. */
+const WIDE_BYTES = 16 * 2 ** 20
+
+/** Yamux grows a window only on a long path. On a short one, it would cut the data into ever smaller frames. */
+export const widen = (stream: Stream): Stream =>
+  Object.assign(stream, {
+    recvWindow: WIDE_BYTES,
+    maxStreamWindowSize: WIDE_BYTES,
+    maxReadBufferLength: WIDE_BYTES,
+  })
 
 /** What yamux 8.0.3 has beyond libp2p's interface. */
 interface Yamux extends StreamMuxer {

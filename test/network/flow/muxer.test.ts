@@ -1,6 +1,8 @@
 // What the stream multiplexer sends by itself must not end the process when its connection has gone.
 import assert from 'node:assert/strict'
-import { muxer } from '../../../src/network/flow/muxer.js'
+import type { Stream } from '@libp2p/interface'
+import { muxer, widen } from '../../../src/network/flow/muxer.js'
+import { until } from '../peers.js'
 import { closeAll, startRaw } from '../raw.js'
 
 const PROTOCOL = '/test/muxer/1'
@@ -14,6 +16,22 @@ async function connection() {
 
 describe('The stream multiplexer', () => {
   afterEach(closeAll)
+
+  it('lets 16 MiB of a widened stream be in flight, and no more', async () => {
+    const [near, far] = await Promise.all([startRaw(), startRaw()])
+    const arrived: Stream[] = []
+    await far.handle(PROTOCOL, async (stream) => void arrived.push(widen(stream)))
+    const out = await near.openRaw(far, PROTOCOL)
+    // The window is granted in answer to the first byte.
+    out.send(Uint8Array.of(1))
+    await until(() => arrived[0]?.readBufferLength === 1)
+    const [into] = arrived
+    await into[Symbol.asyncIterator]().next()
+    into.pause()
+    out.send(new Uint8Array(17 * 2 ** 20))
+    await until(() => into.readBufferLength === 16 * 2 ** 20)
+    assert.deepEqual([into.status, out.writeBufferLength], ['open', 2 ** 20])
+  })
 
   it('opens no stream on a connection that was closed right after the handshake', async () => {
     const closed = await connection()
