@@ -2,9 +2,10 @@
 import type { Connection, Stream } from '@libp2p/interface'
 import * as lengthPrefixed from 'it-length-prefixed'
 import pLimit, { type LimitFunction } from 'p-limit'
+import type { Uint8ArrayList } from 'uint8arraylist'
 import { type PeerId, peerId } from '../../base/ids.js'
 import type { StepChannel } from '../../protocol/ports/mesh.js'
-import { decode, encode } from '../../protocol/wire/codec.js'
+import { decode, encode, MalformedMessage } from '../../protocol/wire/codec.js'
 import {
   STEP_MESSAGE_CAP_BYTES,
   type StepMessage,
@@ -14,7 +15,17 @@ import { asError } from '../errors.js'
 import type { Flow } from '../flow/flow.js'
 import { source, waitForRoom } from '../flow/streams.js'
 
-export const STEPS_PROTOCOL = '/skein/steps/1'
+export const STEPS_PROTOCOL = '/skein/steps/2'
+const FIELDS_CAP_BYTES = 1024
+
+/** The values follow in a frame of their own, so that nothing copies them before they are encrypted. */
+function framesOf(message: StepMessage): Uint8ArrayList {
+  const { single } = lengthPrefixed.encode
+  if (!('values' in message)) return single(encode(message))
+  const frames = single(encode({ ...message, values: new Uint8Array() }))
+  frames.append(single(message.values))
+  return frames
+}
 
 /** The sender bounds the queue: it holds the messages of one step, and those of a step that was given up are dropped. */
 interface Outbox {
@@ -41,13 +52,17 @@ export class StepsProtocol implements StepChannel {
     if (connection === undefined) return false
     const outbox = this.#outboxes.get(to) ?? { queue: pLimit(1) }
     this.#outboxes.set(to, outbox)
+    const { meter, budget } = this.flow
     const write = async () => {
       if (stale?.aborted) return
       if (outbox.stream?.writeStatus !== 'writable')
-        outbox.stream = this.flow.meter.attach(await connection.newStream(STEPS_PROTOCOL), to, 'bulk')
-      await this.flow.budget.waitForRoom(to)
-      outbox.stream.send(lengthPrefixed.encode.single(encode(message)))
-      await waitForRoom(outbox.stream)
+        outbox.stream = meter.attach(await connection.newStream(STEPS_PROTOCOL), to, 'bulk')
+      for (const rest = framesOf(message); rest.byteLength > 0; await waitForRoom(outbox.stream)) {
+        await budget.waitForRoom(to)
+        const piece = rest.sublist(0, Math.min(rest.byteLength, Math.floor(budget.of(to) / 2)))
+        rest.consume(piece.byteLength)
+        outbox.stream.send(piece)
+      }
     }
     // The team notices a lost message by its deadline, and the next one opens a new stream.
     outbox.queue(write).catch(() => {})
@@ -64,12 +79,17 @@ export class StepsProtocol implements StepChannel {
     const from = peerId(connection.remotePeer.toString())
     meter.attach(stream, from, 'bulk')
     try {
-      for await (const frame of lengthPrefixed.decode(source(stream), {
-        maxDataLength: STEP_MESSAGE_CAP_BYTES,
-      })) {
-        this.#hear(from, decode(frame.subarray(), stepMessageSchema, STEP_MESSAGE_CAP_BYTES))
+      const frames = lengthPrefixed.decode(source(stream), { maxDataLength: STEP_MESSAGE_CAP_BYTES })
+      for await (const frame of frames) {
+        const message = decode(frame.subarray(), stepMessageSchema, FIELDS_CAP_BYTES)
+        if ('values' in message) {
+          const { done, value } = await frames.next()
+          if (done) throw new MalformedMessage('the values of a piece are missing')
+          message.values = value.subarray()
+          budget.asked(value.byteLength)
+        }
+        this.#hear(from, message)
         // Nobody has requested this data, so a download limit is kept by reading more slowly.
-        budget.asked(frame.byteLength)
         if (budget.requestDelayMs > 0)
           await new Promise((resolve) => setTimeout(resolve, budget.requestDelayMs))
       }

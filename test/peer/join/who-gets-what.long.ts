@@ -32,7 +32,7 @@ const services = {
   'dataset, model, history': ['/skein/bulk/2', '/skein/history/1'],
   "the run's messages": [
     '/skein/control/1',
-    '/skein/steps/1',
+    '/skein/steps/2',
     '/meshsub/1.0.0',
     '/meshsub/1.1.0',
     '/meshsub/1.2.0',
