@@ -212,14 +212,14 @@ function deliver({ stream, data, send }: Packet): void {
   if (emulatedBacklog(stream) <= HIGH_WATER_BYTES) stream.dispatchEvent(new Event('drain'))
 }
 
-function nextEvent(stream: Stream): Promise<void> {
+/** Resolves when a stream's backlog may have shrunk. */
+export function nextEvent(stream: Stream): Promise<void> {
+  const events = ['drain', 'idle', 'close'] as const
   return new Promise((resolve) => {
     const done = () => {
-      stream.removeEventListener('drain', done)
-      stream.removeEventListener('close', done)
+      for (const event of events) stream.removeEventListener(event, done)
       resolve()
     }
-    stream.addEventListener('drain', done)
-    stream.addEventListener('close', done)
+    for (const event of events) stream.addEventListener(event, done)
   })
 }

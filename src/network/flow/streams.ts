@@ -1,7 +1,7 @@
 // Connects libp2p streams to byte pipelines, with backpressure in both directions.
 import type { Stream } from '@libp2p/interface'
 import type { Uint8ArrayList } from 'uint8arraylist'
-import { emulatedBacklog } from './links.js'
+import { emulatedBacklog, nextEvent } from './links.js'
 
 type Bytes = Uint8Array | Uint8ArrayList
 
@@ -13,16 +13,8 @@ export const backlog = (stream: Stream): number => stream.writeBufferLength + em
 
 /** Resolves when the stream has room again or is closed. Unlike libp2p's `onDrain()`, it counts the whole backlog. */
 export async function waitForRoom(stream: Stream, budgetBytes = BUDGET_BYTES): Promise<void> {
-  while (stream.writeStatus === 'writable' && (stream.writableNeedsDrain || backlog(stream) > budgetBytes)) {
-    await new Promise<void>((resolve) => {
-      const events = ['drain', 'idle', 'close'] as const
-      const done = () => {
-        for (const event of events) stream.removeEventListener(event, done)
-        resolve()
-      }
-      for (const event of events) stream.addEventListener(event, done)
-    })
-  }
+  while (stream.writeStatus === 'writable' && (stream.writableNeedsDrain || backlog(stream) > budgetBytes))
+    await nextEvent(stream)
 }
 
 /** Resolves when both ends of the stream are closed. */
