@@ -1,5 +1,6 @@
 // The content that this peer offers: complete content by name, and unfinished downloads by hash. Chunk hashes
 // are computed once for all peers that ask at the same time.
+import { LRUCache } from 'lru-cache'
 import { type Hash, hash } from '../../base/ids.js'
 import { ContentHasher, chunkHashesInSlices } from '../../base/node/content-name.js'
 import type { BulkContent, BulkName, BulkSource } from '../../protocol/ports/mesh.js'
@@ -25,6 +26,8 @@ export class Offers {
   readonly #partial = new Map<Hash, LocalContent>()
   /** Keyed by the buffer that holds the content, as offered content never changes. */
   readonly #lists = new WeakMap<ArrayBufferLike, ChunkList>()
+  /** The lists of recent downloads. A payload is named by its hash, so it needs no hashing to be passed on. */
+  readonly #downloaded = new LRUCache<Hash, ChunkList>({ max: 32 })
 
   serve(source: BulkSource): void {
     this.#source = source
@@ -37,6 +40,7 @@ export class Offers {
   share(local: LocalContent): () => void {
     const { name } = local.list
     this.#partial.set(name, local)
+    this.#downloaded.set(name, local.list)
     return () => {
       if (this.#partial.get(name) === local) this.#partial.delete(name)
     }
@@ -97,10 +101,10 @@ export class Offers {
     const source = await this.#source(name)
     if (source === null) return null
     const content = source instanceof Uint8Array ? viewOf(source) : source
-    return LocalContent.of(
-      source instanceof Uint8Array ? await this.#listOf(source) : await read(content, waiting),
-      content,
-    )
+    const chunks = content.chunks ?? (name.kind === 'payload' && this.#downloaded.get(name.hash)?.hashes)
+    if (chunks) return LocalContent.of(new ChunkList(content.bytes, chunks), content)
+    const list = source instanceof Uint8Array ? this.#listOf(source) : read(content, waiting)
+    return LocalContent.of(await list, content)
   }
 
   async #listOf(bytes: Uint8Array): Promise<ChunkList> {

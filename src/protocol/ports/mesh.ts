@@ -72,6 +72,8 @@ export type BulkName =
 /** Content that a donor provides. It must not change during a transfer; the receiver would notice. */
 export interface BulkContent {
   readonly bytes: number
+  /** The hashes of its chunks, if they are known. Otherwise the donor reads it once more to compute them. */
+  readonly chunks?: readonly Hash[]
   /**
    * The bytes from `start` to `end`, without a copy if they are in memory. Rejects if they no longer exist.
    */

@@ -112,6 +112,36 @@ describe('A fetch', () => {
     assert.match(refused.reason, /its content is/)
   })
 
+  it('of a payload accepts only what its name says, even if no hash is given', async () => {
+    const bytes = payloadOf(600_000)
+    const payload = { kind: 'payload', hash: contentName(bytes) } as const
+    const { taker, liar, donors } = await withLiar(bytes, bytes.byteLength)
+    await assert.rejects(taker.mesh.fetch(payload, [liar.id], null), /its content is/)
+    const forger = await startPeer()
+    await join(taker, forger)
+    const chunks = splitIntoChunks(bytes).map(sha256)
+    forger.mesh.serve(() => ({ ...viewOf(payloadOf(600_000, 2)), chunks }))
+    await assert.rejects(taker.mesh.fetch(payload, [forger.mesh.self], null), /chunk \d has the SHA-256/)
+    assert.deepEqual(await taker.mesh.fetch(payload, donors, null), bytes)
+  })
+
+  it('is served without hashing by a donor that was given the chunks, or has downloaded the payload', async () => {
+    const [maker, middle, end] = await Promise.all([startPeer(), startPeer(), startPeer()])
+    for (const peer of [maker, end]) await join(peer, middle)
+    const bytes = payloadOf(600_000)
+    const payload = { kind: 'payload', hash: contentName(bytes) } as const
+    let readBytes = 0
+    const read = (from: number, to: number) => {
+      readBytes += to - from
+      return bytes.subarray(from, to)
+    }
+    maker.mesh.serve(() => ({ bytes: bytes.length, read, chunks: splitIntoChunks(bytes).map(sha256) }))
+    middle.mesh.serve(() => ({ bytes: bytes.length, read }))
+    await middle.mesh.fetch(payload, [maker.mesh.self], null)
+    assert.deepEqual(await end.mesh.fetch(payload, [middle.mesh.self], null), bytes)
+    assert.equal(readBytes, 2 * bytes.length)
+  })
+
   it('reserves no memory for a donor that claims 2 GB where the limit is 1 MB, and uses the next donor', async () => {
     const bytes = payloadOf(1_000_000)
     const { taker, liar, donors } = await withLiar(bytes, 2e9)
