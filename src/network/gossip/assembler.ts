@@ -1,6 +1,7 @@
 // Reassembles contributions from gossiped chunks, which may arrive in any order, and reports those with
 // missing chunks.
 import { EventEmitter } from 'node:events'
+import { splitIntoChunks } from '../../base/content.js'
 import type { Hash, PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import type { Manifest } from '../../protocol/core/messages.js'
@@ -100,18 +101,11 @@ export class Assembler extends EventEmitter<Events> {
       if (early.length < MAX_EARLY_CHUNKS) early.push({ ...chunk, bytes: chunk.bytes.slice() })
       return
     }
-    const acceptance = entry.assembly.accept(chunk.index, chunk.bytes)
-    switch (acceptance) {
-      case 'stored':
-        this.#stored(author, entry)
-        return
-      case 'duplicate':
-        return
-      case 'out-of-range':
-      case 'wrong-size':
-      case 'wrong-hash':
-        this.emit('refused', author, `chunk ${chunk.index} of ${entry.manifest.assignment}`, acceptance)
-        return
+    for (const [i, bytes] of splitIntoChunks(chunk.bytes, entry.manifest.chunkBytes).entries()) {
+      const acceptance = entry.assembly.accept(chunk.index + i, bytes)
+      if (acceptance === 'stored') this.#stored(author, entry)
+      else if (acceptance !== 'duplicate')
+        this.emit('refused', author, `chunk ${chunk.index + i} of ${entry.manifest.assignment}`, acceptance)
     }
   }
 

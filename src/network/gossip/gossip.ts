@@ -57,7 +57,7 @@ export class Gossip {
 
   constructor(
     private readonly meter: Meter,
-    private readonly budget: Budget,
+    readonly budget: Budget,
     private readonly scores: Scores,
     private readonly run: () => RunId | null,
     private readonly deliver: (author: PeerId, frame: unknown) => void,

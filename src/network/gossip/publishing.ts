@@ -1,7 +1,6 @@
 // Publishes contributions: first the manifest, then the payload in chunks, at the pace of the majority of
 // subscribers.
 import { setImmediate } from 'node:timers/promises'
-import { splitIntoChunks } from '../../base/content.js'
 import type { PeerId, RunId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import type { Manifest } from '../../protocol/core/messages.js'
@@ -12,12 +11,15 @@ import { type ChunkFrame, type ContributionFrame, DIRECT_SUBSCRIBERS } from '../
 import type { Gossip } from './gossip.js'
 import { PacingGroup } from './pacing-group.js'
 
+/** Each message is signed, so on fast paths it carries several chunks, up to this size. */
+const BATCH_BYTES = 2 ** 20
+
 /** A contribution whose manifest has been sent. */
 interface Published {
   readonly run: RunId
   readonly topic: string
   readonly manifest: Manifest
-  readonly chunks: readonly Uint8Array[]
+  readonly payload: Uint8Array
 }
 
 export class Publisher {
@@ -44,25 +46,25 @@ export class Publisher {
     const recipients = await this.gossip.publish(topic, seal(run, frame), 'everyone')
     if (recipients === 0) throw new NoSubscribers(topic)
     if (!fitsGossip(manifest)) return
-    const published = { run, topic, manifest, chunks: splitIntoChunks(payload, manifest.chunkBytes) }
+    const published = { run, topic, manifest, payload }
     const group = new PacingGroup((peer) => this.gossip.waitForRoom(peer), this.#lagging)
-    for (const index of published.chunks.keys()) {
+    for (let index = 0; index < manifest.chunks.length; ) {
       for (const peer of await group.next(this.gossip.subscribers(topic)))
         void this.#sendSeparately(peer, published, index)
-      await this.#send(published, index, (peer) => group.has(peer))
+      index += await this.#send(published, index, (peer) => group.has(peer))
     }
   }
 
   async #sendSeparately(peer: PeerId, published: Published, from: number): Promise<void> {
-    const { topic, chunks } = published
+    const { topic, manifest } = published
     this.#lagging.add(peer)
     try {
-      for (let index = from; index < chunks.length; index++) {
+      for (let index = from; index < manifest.chunks.length; ) {
         await this.gossip.waitForRoom(peer)
         const subscribers = this.gossip.subscribers(topic)
         // With many subscribers, the others forward the chunks.
         if (!subscribers.includes(peer) || subscribers.length > DIRECT_SUBSCRIBERS) break
-        await this.#send(published, index, (other) => other === peer)
+        index += await this.#send(published, index, (other) => other === peer)
       }
     } catch {
       // The peer will fetch whatever was not sent.
@@ -71,21 +73,30 @@ export class Publisher {
     }
   }
 
+  /** Resolves with the number of chunks sent. */
   async #send(
-    { run, topic, manifest, chunks }: Published,
+    { run, topic, manifest, payload }: Published,
     index: number,
     to: (subscriber: PeerId) => boolean,
-  ): Promise<void> {
+  ): Promise<number> {
     // Signing and encrypting only queue microtasks, so without this nothing else would run in between.
     await setImmediate()
-    const isDirect = this.gossip.subscribers(topic).length <= DIRECT_SUBSCRIBERS
+    const subscribers = this.gossip.subscribers(topic)
+    const isDirect = subscribers.length <= DIRECT_SUBSCRIBERS
+    const { chunkBytes } = manifest
+    const room = Math.min(
+      BATCH_BYTES,
+      ...subscribers.filter(to).map((peer) => this.gossip.budget.of(peer) / 2),
+    )
+    const count = isDirect ? Math.max(1, Math.floor(room / chunkBytes)) : 1
     const chunk: ChunkFrame = {
       type: 'chunk',
       payload: manifest.payload,
       index,
-      bytes: chunks[index],
+      bytes: payload.subarray(index * chunkBytes, (index + count) * chunkBytes),
       reached: isDirect ? this.gossip.reached(topic) : [],
     }
     await this.gossip.publish(topic, seal(run, chunk), isDirect ? 'everyone' : 'mesh', to)
+    return count
   }
 }

@@ -14,7 +14,7 @@ export interface ContributionFrame {
   readonly type: 'contribution'
   readonly manifest: Manifest
 }
-/** One chunk of the payload with this hash. */
+/** Consecutive chunks of the payload with this hash, from `index` on. */
 export interface ChunkFrame {
   readonly type: 'chunk'
   readonly payload: Hash

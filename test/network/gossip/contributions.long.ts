@@ -83,9 +83,11 @@ describe('A contribution', () => {
 
   it('reaches a subscriber to which the worker has no gossip stream, through another subscriber', async () => {
     const [worker, near, deaf] = await Promise.all([startPeer(), startPeer(), startRaw()])
-    const heard: string[] = []
+    /** The bytes of the payload in each message. */
+    const heard: number[] = []
     deaf.gossip.addEventListener('message', ({ detail: { data } }) => {
-      heard.push(open(data, RUN, gradientFrameSchema, FRAME_CAP_BYTES).type)
+      const frame = open(data, RUN, gradientFrameSchema, FRAME_CAP_BYTES)
+      heard.push(frame.type === 'chunk' ? frame.bytes.length : 0)
     })
     const hearsWorker = async () => {
       const before = heard.length
@@ -108,7 +110,7 @@ describe('A contribution', () => {
     const payload = payloadOf(BYTES / 4)
     const manifest = contributionOf(payload)
     await worker.mesh.publishContribution(gradients, manifest, payload)
-    await until(() => heard.filter((type) => type === 'chunk').length === manifest.chunks.length)
+    await until(() => heard.reduce((sum, bytes) => sum + bytes) === manifest.bytes)
   })
 
   it('does not wait for a subscriber on a slow link, which receives it later', async () => {
@@ -224,6 +226,19 @@ describe('Reassembled contributions', () => {
     for (const chunk of chunks.toReversed()) assembler.chunk(author, chunk)
     assembler.begin(author, manifest)
     assert.equal(await complete, author)
+  })
+
+  it('take several chunks from one message, and verify each', () => {
+    const told: unknown[] = []
+    assembler.on('refused', (_from, what, reason) => told.push(`${what}: ${reason}`))
+    assembler.on('complete', (_from, _manifest, whole) => told.push(contentName(whole)))
+    const damaged = payload.slice()
+    damaged[manifest.chunkBytes + 5] ^= 1
+    assembler.begin(author, manifest)
+    assembler.chunk(author, { ...chunks[0], bytes: damaged })
+    assert.deepEqual(told, ['chunk 1 of a7: wrong-hash'])
+    assembler.chunk(author, { ...chunks[1], bytes: payload.subarray(manifest.chunkBytes) })
+    assert.deepEqual(told.slice(1), [manifest.payload])
   })
 
   it('count as arriving from their announcement until they are complete', async () => {
