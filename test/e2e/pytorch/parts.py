@@ -4,6 +4,7 @@ import copy
 import json
 import tempfile
 import unittest
+from array import array
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -15,6 +16,7 @@ from safetensors.torch import save_file
 from skein.order import reseed
 from skein.schedule import follow
 from skein.theta import Theta, digests
+from skein.vector_file import SLICE
 from skein.watch import Watch
 from torch import nn
 from torch.optim import lr_scheduler as schedulers
@@ -100,18 +102,56 @@ class Tensors(unittest.TestCase):
     def test_stored_runs_keep_their_digest(self) -> None:
         self.assertEqual(digests(torch.tensor([1.0, 3e-7, -0.1]))["frozen"], "6c55ffa63ba93183")
 
-    def test_a_round_of_steps_ahead_is_no_standstill(self) -> None:
-        watch = Watch(model := nn.Linear(2, 2))
-        for _ in range(30):
-            model.bias.data.add_(1)
-            watch.counted()
-        self.assertEqual([*watch.after("rebase"), *watch.after("subtract")], [])
-
     def test_a_replaced_layer_is_named(self) -> None:
         watch = Watch(model := nn.Sequential(nn.Linear(2, 2)))
         model[0] = nn.Linear(2, 2)
         (warning,) = watch.before_step(torch.optim.SGD(model.parameters(), 1.0))
         self.assertIn("0.bias was added or replaced", warning)
+
+
+class Rounds(unittest.TestCase):
+    def setUp(self) -> None:
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.folder = Path(folder.name)
+
+    def file(self, name: str, values: torch.Tensor) -> str:
+        (self.folder / name).write_bytes(array("f", values.tolist()).tobytes())
+        return str(self.folder / name)
+
+    def assert_holds(self, path: str, values: torch.Tensor) -> None:
+        self.assertTrue(torch.tensor(array("f", Path(path).read_bytes())).equal(values.float()))
+
+    def test_tensors_of_any_size_type_and_layout_pass(self) -> None:
+        for dtype in torch.float32, torch.bfloat16, torch.float64:
+            tensors = torch.empty(()), torch.empty(SLICE + 5), torch.empty(0, 2), torch.empty(3, 4).T
+            model = nn.ParameterList(one.to(dtype) for one in tensors)
+            theta, (first, second) = Theta(model), 1 + torch.rand(2, SLICE + 18) / 2
+            start, mark = self.file("round", first), self.file("other", second)
+            theta.load(start)
+            theta.write(mark)
+            self.assert_holds(mark, first.to(dtype))
+            self.assertFalse(theta.subtract(start))
+            self.assert_holds(start, torch.zeros_like(first))
+
+            change = torch.zeros_like(first)
+            change[SLICE + 5] = model[1].data[-1] = 0.25
+            change[SLICE + 5] -= first.to(dtype)[SLICE + 5].float()
+            theta.rebase(self.file("round", second), mark)
+            moved = torch.cat([one.detach().flatten() for one in model])
+            torch.testing.assert_close(moved, (second + change).to(dtype))
+            self.assertTrue(theta.subtract(start))
+            self.assert_holds(start, second.to(dtype).double() - moved)
+
+    def test_a_short_file_is_refused(self) -> None:
+        self.assertRaises(EOFError, Theta(nn.Linear(2, 2)).load, self.file("round", torch.ones(5)))
+
+    def test_only_one_without_any_change_is_a_standstill(self) -> None:
+        watch = Watch(nn.Linear(2, 2))
+        for has_moved in True, False:
+            for _ in range(30):
+                watch.counted()
+            self.assertEqual(len([*watch.after("rebase", None), *watch.after("subtract", has_moved)]), 1 - has_moved)
 
 
 class Attributes(unittest.TestCase):

@@ -19,10 +19,10 @@ class Session:
         self.theta = Theta(model)
         self.link = Link({"tensors": self.theta.describe(), "device": self.theta.device, "steps": steps})
 
-    def next(self, after: Callable[[str], None] = lambda _: None) -> Message:
-        """Carries out requests about theta, and returns the first other one. `after` is told the kind of each."""
+    def next(self, after: Callable[[str, bool | None], None]) -> Message:
+        """Carries out requests about theta, and returns the first other one. `after` gets their kinds and results."""
         while (request := self.link.receive())["do"] in ("write", "load", "subtract", "rebase"):
-            getattr(self.theta, request["do"])(*(request[key] for key in ("file", "since") if key in request))
+            result = getattr(self.theta, request["do"])(*(request[key] for key in ("file", "since") if key in request))
             self.link.send({})
-            after(request["do"])
+            after(request["do"], result)
         return request

@@ -138,7 +138,7 @@ class Swarm:
     def _follow(self, session: Session) -> Message:
         """Waits until the peer asks for more steps, or ends the run."""
         warnings: list[str] = []
-        request = session.next(lambda kind: warnings.extend(self._watch.after(kind)))
+        request = session.next(lambda kind, has_moved: warnings.extend(self._watch.after(kind, has_moved)))
         self._warn(*warnings)
         if request["do"] == "finish":
             self.done, self._final = True, request["file"]

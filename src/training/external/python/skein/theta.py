@@ -1,9 +1,7 @@
 """A model's trained parameters as one vector of float32 in a file, whichever ranks and devices hold them."""
 
 import hashlib
-import mmap
 import re
-from collections.abc import Iterator
 from typing import Any
 
 import torch
@@ -11,15 +9,10 @@ import torch.distributed as dist
 from torch import Tensor, nn
 
 from skein.link import Message, cpu_group, from_first_rank, rank, ranks
+from skein.vector_file import SLICE, VectorFile, slices, subtract, write
 
 # What DistributedDataParallel, torch.compile and activation checkpointing add to names.
 WRAPPERS = re.compile(r"^(?:_orig_mod\.)?module\.|(?:_orig_mod|_checkpoint_wrapped_module)\.")
-SLICE = 1 << 22
-
-
-def mapped(path: str) -> Tensor:
-    with open(path, "r+b") as file:
-        return torch.frombuffer(mmap.mmap(file.fileno(), 0), dtype=torch.float32)
 
 
 def is_sharded(tensor: Tensor) -> bool:
@@ -78,6 +71,10 @@ def assign(one: Any, whole: Tensor) -> None:
     one.to_local().copy_(distribute_tensor(whole, one.device_mesh, one.placements, **unsent).to_local())
 
 
+def room_for(sharded: Any) -> Tensor:
+    return torch.empty(sharded.shape, dtype=sharded.dtype, device=sharded.device_mesh.device_type)
+
+
 class Theta:
     """All ranks call every method. Tensors are gathered one at a time, so a model need not fit on one device."""
 
@@ -106,49 +103,30 @@ class Theta:
 
     @torch.no_grad()
     def write(self, path: str) -> None:
-        for one, stored in self._beside(path):
-            whole = gathered(one)
-            if stored is not None:
-                stored.copy_(whole)
-
-    @torch.no_grad()
-    def subtract(self, path: str) -> None:
-        """Turns the start of a round into its pseudo-gradient. Rounding that start to 16 bits was no progress."""
-        for one, stored in self._beside(path):
-            whole = gathered(one)
-            if stored is not None:
-                if whole.dtype != stored.dtype:
-                    stored.copy_(stored.to(whole.dtype))
-                stored.sub_(whole.to(stored.device))
-
-    @torch.no_grad()
-    def load(self, path: str) -> None:
-        for one, stored in self._beside(path):
-            assign(one, stored if stored is not None and ranks() == 1 else self._broadcast(one, stored))
-
-    @torch.no_grad()
-    def rebase(self, path: str, since: str) -> None:
-        """Loads parameters, and keeps the change since those in another file, which is overwritten."""
-        for (one, start), (_, mark) in zip(self._beside(path), self._beside(since), strict=True):
-            whole = gathered(one)
-            if start is not None and mark is not None:
-                torch.sub(whole.to(mark.device), mark, out=mark).add_(start)
-        self.load(since)
-
-    @staticmethod
-    def _broadcast(one: Any, stored: Tensor | None) -> Tensor:
-        device = one.device_mesh.device_type if is_sharded(one) else one.device
-        whole = torch.empty(one.shape, dtype=one.dtype, device=device)
-        if stored is not None:
-            whole.copy_(stored)
-        dist.broadcast(whole, src=0, group=cpu_group() if whole.is_cpu else None)
-        return whole
-
-    def _beside(self, path: str) -> Iterator[tuple[Tensor, Tensor | None]]:
-        """Each trained tensor, with its part of the file on rank 0."""
         reshard(self._model)
-        vector = mapped(path) if rank() == 0 and self._trained else None
-        offset = 0
-        for one in self._trained:
-            yield one, None if vector is None else vector[offset : offset + one.numel()].view(one.shape)
-            offset += one.numel()
+        write(path, map(gathered, self._trained))
+
+    @torch.no_grad()
+    def subtract(self, path: str) -> bool:
+        reshard(self._model)
+        return subtract(path, map(gathered, self._trained))
+
+    @torch.no_grad()
+    def load(self, path: str, since: str | None = None) -> None:
+        """With `since`, it keeps the change since the parameters in that file."""
+        reshard(self._model)
+        with VectorFile(path) as start, VectorFile(since) as mark:
+            for one in self._trained:
+                # Unless it is sharded or has gaps, this is the parameter's own memory, and assigning it copies nothing.
+                whole = room_for(one) if is_sharded(one) and since is None else gathered(one).contiguous()
+                for part in slices([whole]):
+                    if since is None:
+                        part.copy_(start.read(part.numel()))
+                    else:
+                        part.sub_(mark.read(part.numel()).to(part.device))
+                        part.add_(start.read(part.numel()).to(part.device))
+                if ranks() > 1:
+                    dist.broadcast(whole, src=0, group=cpu_group() if whole.is_cpu else None)
+                assign(one, whole)
+
+    rebase = load

@@ -39,16 +39,16 @@ class Watch:
         self._strangers: set[int] = set()
         self._unshared = self._unshared_checksums()
         self._start = self._shared_checksums()
-        self._still_steps = 0
+        self._still_steps, self._has_counted = 0, False
         self.uncounted: Counter[Optimizer] = Counter()
         self._uncounted_since = 0.0
 
     def counted(self) -> None:
         self.uncounted.clear()
-        self._still_steps += 1
+        self._still_steps, self._has_counted = self._still_steps + 1, True
 
     def has_moved(self) -> bool:
-        """Since the run's parameters were last loaded."""
+        """Since the run's parameters were last loaded. It is known only until a step is counted."""
         return any(checksum(one) != start for one, start in zip(self.shared.values(), self._start, strict=True))
 
     def never_counted(self) -> dict[str, str]:
@@ -78,16 +78,13 @@ class Watch:
         if self.uncounted[optimizer] > (1 if is_late else UNCOUNTED_STEPS):
             yield f"The steps of {kind} are not counted. For a round to end, {HOW_TO_COUNT}."
 
-    def after(self, request: str) -> Iterator[str]:
+    def after(self, request: str, has_moved: bool | None) -> Iterator[str]:
         """Looks at the model when a round has begun or ended."""
-        if request in ("load", "rebase"):
+        if request == "load" and not self._has_counted:
             self._start = self._shared_checksums()
-        if request == "rebase":
-            # The steps that were taken ahead are part of that start.
-            self._still_steps = 0
         if request != "subtract":
             return
-        if self.has_moved():
+        if has_moved:
             self._still_steps = 0
         elif self._still_steps >= STILL_STEPS:
             yield (

@@ -67,7 +67,7 @@ class Pretrained:
 
     def save(self, parameters: Parameters, folder: str, merges: bool) -> None:
         self.module.to(self.device)
-        self._assign({name: one.to(self.device, copy=True) for name, one in parameters.items()})
+        self._assign(parameters)
         (self.module.merge_and_unload() if merges else self.module).save_pretrained(folder)
 
     def _assign(self, parameters: Parameters) -> None:

@@ -7,17 +7,16 @@ If it has arguments for `torchrun`, a machine with several GPUs starts a rank on
 import json
 import math
 import os
-from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
 import torch
+import torch.nn.functional as F
 from torch import Tensor
 
 from skein.link import Link, Message, rank
-from skein.theta import mapped
 from skein.trainer.base import Base
 from skein.trainer.decoder import Decoder
 from skein.trainer.device import (
@@ -33,18 +32,11 @@ from skein.trainer.device import (
 )
 from skein.trainer.model import Model, Network, Parameters
 from skein.trainer.training import Training
+from skein.vector_file import read, subtract, write
 
 
 def rows_of(attachment: bytearray, rows: int) -> Tensor:
     return torch.frombuffer(attachment, dtype=torch.int32).view(rows, -1)
-
-
-def store(tensors: Iterable[Tensor], file: str) -> None:
-    if rank() == 0:
-        rest = mapped(file)
-        for tensor in tensors:
-            rest[: tensor.numel()].copy_(tensor.flatten())
-            rest = rest[tensor.numel() :]
 
 
 @dataclass
@@ -104,7 +96,8 @@ class Server:
         if file is None:
             parameters = self.pretrained.uploaded() if self.pretrained else {}
         else:
-            parameters = own.tensors(own.zeros().copy_(mapped(file)))
+            read(file, [flat := own.zeros()])
+            parameters = own.tensors(flat)
         self.sessions[session] = Inference(own, own.network(parameters))
 
     def end(self, session: int) -> None:
@@ -118,24 +111,13 @@ class Server:
         release(self.device)
 
     def load(self, session: int, vector: str, file: str) -> None:
-        getattr(self.sessions[session], vector).copy_(mapped(file))
+        read(file, [getattr(self.sessions[session], vector)])
 
     def write(self, file: str, session: int | None = None, vector: str = "theta") -> None:
-        store(self.pretrained.initial.values() if session is None else [getattr(self.sessions[session], vector)], file)
+        write(file, self.pretrained.initial.values() if session is None else [getattr(self.sessions[session], vector)])
 
     def subtract(self, session: int, vector: str, file: str) -> None:
-        """Subtracts a vector from the one in the file, which turns the start of a round into its pseudo-gradient."""
-        if rank() > 0:
-            return
-        # Updating a mapped file would take two page faults for every page.
-        buffer = memoryview(bytearray(1 << 20))
-        values = torch.frombuffer(buffer, dtype=torch.float32)
-        with open(file, "r+b") as stored:
-            for part in getattr(self.sessions[session], vector).split(len(values)):
-                size = stored.readinto(buffer)
-                values[: len(part)].sub_(part.cpu())
-                stored.seek(-size, os.SEEK_CUR)
-                stored.write(buffer[:size])
+        subtract(file, [getattr(self.sessions[session], vector)])
 
     def step(self, session: int, attachment: bytearray, rows: int, micro_batch_size: int, settings: Message) -> Any:
         return self.sessions[session].step(rows_of(attachment, rows), micro_batch_size, settings)
@@ -145,14 +127,16 @@ class Server:
 
     def update(self, session: int, settings: Message, file: str) -> Message:
         own = self.sessions[session]
-        norm = torch.linalg.vector_norm(own.gradient.copy_(mapped(file))).item()
+        read(file, [own.gradient])
+        norm = torch.linalg.vector_norm(own.gradient).item()
         if math.isfinite(norm):
             own.update(norm, settings)
         return {"norm": norm}
 
     def pull(self, session: int, share: float, file: str) -> None:
         own = self.sessions[session]
-        own.theta.lerp_(own.gradient.copy_(mapped(file)), share)
+        read(file, [own.gradient])
+        own.theta.lerp_(own.gradient, share)
 
     def evaluate(self, session: int, attachment: bytearray, rows: int, micro_batch_size: int) -> Message:
         own, batch = self.sessions[session], rows_of(attachment, rows)
@@ -171,19 +155,19 @@ class Server:
     def logits(self, session: int, tokens: list[int], file: str) -> None:
         if rank() == 0:
             # Model and tokenizer may each have tokens that the other lacks.
-            vocabulary = len(mapped(file).fill_(-math.inf))
-            store([self.sessions[session].network.next_logits(tokens)[:vocabulary]], file)
+            logits = self.sessions[session].network.next_logits(tokens)
+            write(file, [F.pad(logits, (0, os.path.getsize(file) // 4 - len(logits)), value=-math.inf)])
 
     def lanes(
         self, session: int, at: int, tokens: list[int], places: list[int], attachment: bytearray, file: str
     ) -> None:
         piece = torch.tensor(tokens), torch.tensor(places), torch.frombuffer(attachment, dtype=torch.float32)
-        store(self.sessions[session].network.read_lanes(at, *piece), file)
+        write(file, self.sessions[session].network.read_lanes(at, *piece))
 
     def save(self, folder: str, merges: bool, file: str) -> None:
-        initial = self.pretrained.initial
-        parts = zip(initial, mapped(file).split([one.numel() for one in initial.values()]), strict=True)
-        self.pretrained.save({name: part.view_as(initial[name]) for name, part in parts}, folder, merges)
+        parameters = {name: torch.empty(one.shape, device=self.device) for name, one in self.pretrained.initial.items()}
+        read(file, parameters.values())
+        self.pretrained.save(parameters, folder, merges)
 
 
 def answer(server: Server, request: Message) -> Message:
