@@ -34,6 +34,7 @@ export interface TorchModel {
 
 type Registered = TorchModel & { readonly id: number }
 
+const FLOAT = Float32Array.BYTES_PER_ELEMENT
 let lastId = 0
 
 /** @param description the arguments of the request `model` */
@@ -119,6 +120,8 @@ abstract class Session {
 class TorchTraining extends Session implements TrainingSession {
   /** Its files are those of the process, so only one session at a time may use its vectors. */
   readonly state: Record<'theta' | 'm' | 'v', DeviceVector> & SessionState
+  /** Reused by every step, in memory where another thread can average it. */
+  #gradient?: Float32Array
 
   constructor(model: Registered, theta: Float32Array, { m, v, updates }: InnerState) {
     const loads = Object.entries(updates === 0 ? { theta } : { theta, m, v })
@@ -156,7 +159,8 @@ class TorchTraining extends Session implements TrainingSession {
 
   async gradient(tokens: Int32Array): Promise<Gradient> {
     const metrics = metricsOf(await this.#work({ do: 'gradient', ...this.batch(tokens) }))
-    return { ...metrics, gradient: await this.#copy('gradient') }
+    this.#gradient ??= new Float32Array(new SharedArrayBuffer(this.state.theta.length * FLOAT))
+    return { ...metrics, gradient: await this.fetch({ do: 'write', vector: 'gradient' }, this.#gradient) }
   }
 
   async update(gradient: Float32Array, rate: number, adamw?: BatchSettings): Promise<number> {
@@ -171,12 +175,10 @@ class TorchTraining extends Session implements TrainingSession {
   }
 
   async read(): Promise<{ theta: Float32Array; inner: InnerState }> {
-    const [theta, m, v] = await Promise.all(['theta', 'm', 'v'].map((vector) => this.#copy(vector)))
+    const copy = (vector: string) =>
+      this.fetch({ do: 'write', vector }, new Float32Array(this.state.m.length))
+    const [theta, m, v] = await Promise.all(['theta', 'm', 'v'].map(copy))
     return { theta, inner: { m, v, updates: this.state.updates } }
-  }
-
-  #copy(vector: string): Promise<Float32Array> {
-    return this.fetch({ do: 'write', vector }, new Float32Array(this.state.theta.length))
   }
 
   async #work(request: object, vector?: Float32Array): Promise<Partial<StepMetrics>> {
@@ -235,12 +237,12 @@ class DeviceVector implements WritableHandle {
     return this.#isChanged ? { file: this.#file, position: 0, length: this.length } : undefined
   }
 
-  async read(from: number, to: number): Promise<Float32Array> {
+  async read(...range: Parameters<WritableHandle['read']>): Promise<Float32Array> {
     const { length } = this
     const file = this.#file
     this.#written ??= this.program.reserve(this.name, length).then(() => this.ask({ do: 'write', file }))
     await this.#written
-    return vectorIn({ file, position: 0, length }).read(from, to)
+    return vectorIn({ file, position: 0, length }).read(...range)
   }
 
   /** Unless the vector was read since the last step, all of it has to be set. */
@@ -249,7 +251,7 @@ class DeviceVector implements WritableHandle {
     try {
       const bytes = bytesUnder(values)
       for (let done = 0; done < bytes.length; )
-        done += writeSync(file, bytes, done, bytes.length - done, at * values.BYTES_PER_ELEMENT + done)
+        done += writeSync(file, bytes, done, bytes.length - done, at * FLOAT + done)
     } finally {
       closeSync(file)
     }
