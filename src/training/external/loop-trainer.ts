@@ -8,6 +8,7 @@ import { UserError } from '../../base/user-error.js'
 import { copyOf, type Vector, whileKept } from '../../base/vectors.js'
 import { maxConsecutiveFailures } from '../../protocol/core/deadlines.js'
 import { maxSteps, type PlannedRound, shouldContinue, stepsIn } from '../../protocol/inner/round-plan.js'
+import { isLarge } from '../../protocol/outer/memory.js'
 import {
   type EngineInfo,
   type InnerState,
@@ -39,8 +40,8 @@ export class LoopTrainer implements Trainer {
   onValidated: (loss: number) => void = () => {}
   /** Whether the run has other peers. */
   hasCompany: () => boolean = () => false
-  /** Training ahead needs a copy of the parameters, which does not pay off for shorter waits than this. */
-  patienceMs = 1_000
+  /** It does not train ahead in shorter waits. The exchange of a large model always outlasts the copy that this needs. */
+  patienceMs: number
   #end: () => void = () => {}
   #fail: (error: unknown) => void = () => {}
   /** The program has one model, so calls that use it are serialized. */
@@ -72,6 +73,7 @@ export class LoopTrainer implements Trainer {
     const ranks = hello.ranks === 1 ? '' : `${hello.ranks} ranks, `
     const reason = `${launch.name} (${ranks}${hello.device}); its output is in ${logOf(launch)}`
     this.info = { name: 'external', reason, threads: setup.threads, parameters: layout.size, frozen }
+    this.patienceMs = isLarge(layout.size) ? 0 : 1_000
     this.#pace = new Pace(setup, performance.now())
     this.ended = new Promise((resolve, reject) => {
       this.#end = resolve

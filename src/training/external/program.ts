@@ -1,13 +1,13 @@
 // A trainer in another process. It answers one request at a time, and is started again if it dies.
 
-import { constants, mkdir, open, rm } from 'node:fs/promises'
+import { constants, mkdir, open, rm, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { vectorIn } from '../../base/node/file-vector.js'
+import { readInto, vectorIn } from '../../base/node/file-vector.js'
 import { shipped } from '../../base/shipped-files.js'
 import { sliceValues } from '../../base/slices.js'
 import { UserError } from '../../base/user-error.js'
-import { sliceOf, type Vector, type VectorHandle } from '../../base/vectors.js'
+import { isHandle, sliceOf, type Vector, type VectorHandle, whileKept } from '../../base/vectors.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
 import { tensorDifference } from '../model/external.js'
 import { Command, type Ending } from './command.js'
@@ -130,18 +130,20 @@ export class TrainerProgram {
     await this.ask({ do: 'load', file: this.pathOf(name) })
   }
 
-  async store(name: FileName, theta: Vector): Promise<void> {
-    // Emptying the file would cost its cached pages, and ext4 would write it to the disk when it is closed.
-    const file = await open(this.pathOf(name), constants.O_WRONLY | constants.O_CREAT)
-    try {
-      await file.truncate(theta.length * Float32Array.BYTES_PER_ELEMENT)
-      for (let from = 0; from < theta.length; from += sliceValues)
-        await file.writeFile(
-          bytesUnder(await sliceOf(theta, from, Math.min(theta.length, from + sliceValues))),
-        )
-    } finally {
-      await file.close()
+  store(name: FileName, theta: Vector): Promise<void> {
+    const place = isHandle(theta) && theta.place
+    async function* slices(room: Float32Array) {
+      for (let from = 0; from < theta.length; from += sliceValues) {
+        const to = Math.min(theta.length, from + sliceValues)
+        const values = place ? readInto(room.subarray(0, to - from), place, from) : sliceOf(theta, from, to)
+        yield bytesUnder(await values)
+      }
     }
+    return whileKept(theta, async () => {
+      await this.reserve(name, theta.length)
+      // Emptying the file would cost its cached pages, and ext4 would write it to the disk when it is closed.
+      await writeFile(this.pathOf(name), slices(new Float32Array(place ? sliceValues : 0)), { flag: 'r+' })
+    })
   }
 
   /** Lets it fill a file with so many values. They can be read until that file is used again. */

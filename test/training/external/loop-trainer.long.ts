@@ -1,12 +1,15 @@
 // A trainer in another process: its rounds, its failures, and who may connect.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
+import { vectorIn } from '../../../src/base/node/file-vector.js'
+import { sliceValues } from '../../../src/base/slices.js'
 import { wholeOf } from '../../../src/base/vectors.js'
+import { minParametersOnDisk } from '../../../src/protocol/outer/memory.js'
 import { RoundAborted } from '../../../src/protocol/ports/trainer.js'
 import { causeIn } from '../../../src/training/external/command.js'
 import { loopLaunch, requireTransformers, trainerLaunch } from '../../../src/training/external/launches.js'
@@ -50,6 +53,18 @@ describe("A user's loop", () => {
     assert.deepEqual(readdirSync(folder), ['output.log'])
   })
 
+  it('takes theta from its place in a file, and gives the pseudo-gradient a place', async () => {
+    const [file, length] = [join(folder, 'theta'), sliceValues + 3]
+    const stored = Float32Array.from({ length: length + 2 }, (_, i) => i)
+    writeFileSync(file, stored)
+    const loop = await open({ shape: [length] })
+    const theta = vectorIn({ file, position: 4, length })
+    const { gradient } = await loop.train({ ...round(1), theta }, ignore)
+    assert.ok('place' in gradient && gradient.place !== undefined)
+    const expected = stored.subarray(1, -1).map((start) => (start - 1) / 2)
+    assert.deepEqual(await wholeOf(vectorIn(gradient.place)), expected)
+  })
+
   it('is told how far the run is, and ends with the parameters that it is given', async () => {
     const result = join(folder, 'result.json')
     const loop = await open({ result })
@@ -87,6 +102,10 @@ describe("A user's loop", () => {
       const { gradient, steps } = await loop.train(planned(2, 4.5), ({ step }) => told.push(step))
       // From 4.5 + 0.5, one more step leads to 3.
       assert.deepEqual([(await wholeOf(gradient))[0], steps, told], [1.5, 2, [1, 2]])
+    })
+
+    it('begins them at once if its model is large', async () => {
+      assert.equal((await open({ shape: [minParametersOnDisk] })).patienceMs, 0)
     })
 
     it('still sends them if its loop has ended', async () => {
