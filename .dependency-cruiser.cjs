@@ -4,7 +4,8 @@
 const layers = ['base', 'protocol', 'data|training|network', 'views', 'peer', 'lab', 'cli|api|build']
 
 const pure = '^src/(base/[^/]+$|protocol/)'
-const purePackages = 'zod|msgpackr|multiformats|yaml|immutable|fastest-levenshtein|canonicalize|@noble/hashes'
+const purePackages =
+  'zod|msgpackr|multiformats|yaml|immutable|fastest-levenshtein|canonicalize|@noble/hashes|watr'
 const toolPackages =
   '@biomejs|c8|dependency-cruiser|esbuild|fast-check|hyparquet-writer|mocha|playwright-core|typedoc|typescript|typescript-native'
 const npm = ['npm', 'npm-dev', 'npm-optional', 'npm-peer', 'npm-no-pkg', 'npm-unknown']
@@ -86,7 +87,7 @@ module.exports = {
     ),
     rule(
       'protocol-uses-few-packages',
-      'Only schemas, serialisation, persistent maps and the nearest word come from packages.',
+      'Only schemas, serialisation, persistent maps, the assembler and the nearest word come from packages.',
       { path: pure },
       { dependencyTypes: npm, pathNot: `^node_modules/(${purePackages})/` },
     ),
@@ -149,9 +150,9 @@ module.exports = {
     ),
     confined('@tensorflow/', 'training/', 'Others see the trainer port.'),
     confined(
-      '(@tensorflow/tfjs-core|wabt)/',
-      'training/model/tensorflow\\.ts$|base/node/assembler\\.ts$',
-      'They are required there, which is several times faster than importing them.',
+      '@tensorflow/tfjs-core/',
+      'training/model/tensorflow\\.ts$',
+      'It is required there, which is several times faster than importing it.',
     ),
     confined('vega|@resvg', 'lab/report/', 'They take a second to load.'),
     rule(

@@ -1,6 +1,6 @@
 // Vectors as long as a model's parameters. Large ones are passed by handle and used in slices, so that nobody
 // needs a copy of the whole.
-import { sliceValues } from './slices.js'
+import { inSlices } from './slices.js'
 
 /** Where a vector is in a file, for other threads of the process. */
 export interface FilePlace {
@@ -11,12 +11,17 @@ export interface FilePlace {
   readonly length: number
 }
 
+/** Runs a job in another thread. */
+export type JobThread = (name: string, args: unknown, transfer: ArrayBuffer[]) => Promise<unknown>
+
 /** A vector that is elsewhere: in a file, an engine or another thread. */
 export interface VectorHandle {
   readonly length: number
-  /** The values in [from, to). They may be a view of the original. */
-  read(from: number, to: number): Promise<Float32Array>
+  /** The values in [from, to). They may be a view of the original, or lie in `room`, which has their length. */
+  read(from: number, to: number, room?: Float32Array): Promise<Float32Array>
   readonly place?: FilePlace
+  /** The thread that has it in its memory, and its name there. */
+  readonly holder?: { readonly thread: JobThread; readonly name: string }
   /**
    * If its owner discards it after a while: prevents that until the returned function is called.
    *
@@ -40,17 +45,52 @@ export const isHandle = <Other>(vector: Float32Array | Other): vector is Other =
 export const sliceOf = async (vector: Vector, from: number, to: number): Promise<Float32Array> =>
   isHandle(vector) ? vector.read(from, to) : vector.subarray(from, to)
 
-/** Fills a vector with the slices that `make` returns. */
-export async function fill(
-  into: WritableVector,
-  make: (from: number, to: number) => Promise<Float32Array>,
+/** The slices that take the place of these vectors. */
+type Slices<Given> = { readonly [Name in keyof Given]: SliceOf<Given[Name]> }
+type SliceOf<Value> = Value extends Vector ? Float32Array : Value
+
+/**
+ * Passes over vectors slice by slice, with one reused buffer for each name that has a handle.
+ *
+ * @param inputs what is not a vector among them is passed on as it is
+ * @param work has to fill the slices of the outputs. An input and an output with the same name may be the same array.
+ */
+export async function overSlices<
+  Inputs extends Record<string, Vector | number | undefined>,
+  Outputs extends Record<string, WritableVector | undefined>,
+>(
+  world: Parameters<typeof inSlices>[0],
+  inputs: Inputs,
+  outputs: Outputs,
+  work: (inputs: Slices<Inputs>, outputs: Slices<Outputs>, from: number, to: number) => unknown,
+  { start, end } = { start: 0, end: Object.values({ ...inputs, ...outputs }).find(isVector)?.length ?? 0 },
 ): Promise<void> {
-  for (let from = 0; from < into.length; from += sliceValues)
-    into.set(await make(from, Math.min(from + sliceValues, into.length)), from)
+  const rooms: Record<string, Float32Array> = {}
+  await inSlices(world, end - start, async (first, last) => {
+    const [from, to] = [start + first, start + last]
+    const roomOf = (name: string) => {
+      rooms[name] ??= new Float32Array(to - from)
+      return rooms[name].subarray(0, to - from)
+    }
+    const [read, written]: Record<string, unknown>[] = [{ ...inputs }, {}]
+    for (const [name, vector] of Object.entries(inputs))
+      if (isVector(vector))
+        read[name] = isHandle(vector) ? await vector.read(from, to, roomOf(name)) : vector.subarray(from, to)
+    for (const [name, vector] of Object.entries(outputs))
+      written[name] = vector && (isHandle(vector) ? roomOf(name) : vector.subarray(from, to))
+    await work(read as Slices<Inputs>, written as Slices<Outputs>, from, to)
+    for (const [name, vector] of Object.entries(outputs))
+      if (vector && isHandle(vector)) vector.set(roomOf(name), from)
+  })
 }
 
+const isVector = (value: Vector | number | undefined): value is Vector => typeof value === 'object'
+
+/** For a thread that has nothing else to do. */
+export const withoutPause = { yieldToEventLoop: async () => {} }
+
 export const copyInto = (into: WritableVector, vector: Vector): Promise<void> =>
-  fill(into, (from, to) => sliceOf(vector, from, to))
+  overSlices(withoutPause, { vector }, {}, ({ vector: values }, _, from) => into.set(values, from))
 
 export async function copyOf(vector: Vector): Promise<Float32Array<ArrayBuffer>> {
   const copy = new Float32Array(vector.length)

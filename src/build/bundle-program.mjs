@@ -34,6 +34,7 @@ const programs = [
   'src/peer/dataset/stream/reader-worker.ts',
   'src/peer/dataset/stream/tokenizer-worker.ts',
   'src/peer/state/outer-worker.ts',
+  'src/peer/state/vector-worker.ts',
   'src/lab/simulator/storms/storm-thread.ts',
 ]
 
@@ -44,7 +45,6 @@ const external = [
   'msgpackr-extract',
   'node-datachannel',
   'onnxruntime-node',
-  'wabt',
 ]
 
 /** HyperDHT's two native libraries come with 30 MB of binaries. Only those for these systems go beside the bundle. */

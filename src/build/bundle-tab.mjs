@@ -29,7 +29,7 @@ const modules = {
 }
 /** Of Node's alone, or for parts of the network that a tab has not. */
 const missing =
-  /^(node:|(fs|os|dgram|http|https|stream|util|worker_threads|path|url|module|buffer|child_process|perf_hooks|net|tls|dns|zlib|async_hooks)$|wabt$|ws$|@libp2p\/(mdns|upnp-nat|kad-dht|pnet)$|@huggingface\/(hub|gguf)|@tensorflow\/tfjs-(backend|node))/
+  /^(node:|(fs|os|dgram|http|https|stream|util|worker_threads|path|url|module|buffer|child_process|perf_hooks|net|tls|dns|zlib|async_hooks)$|ws$|@libp2p\/(mdns|upnp-nat|kad-dht|pnet)$|@huggingface\/(hub|gguf)|@tensorflow\/tfjs-(backend|node))/
 
 const standIns = {
   name: 'stand-ins',

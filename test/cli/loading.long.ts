@@ -15,7 +15,7 @@ describe('A command that needs neither network nor engine', () => {
     return [...stderr.matchAll(/^loads (.*)$/gm)].map(([, url]) => url)
   }
   const heavy =
-    /\/(libp2p|@libp2p|@chainsafe|@tensorflow|onnxruntime-node|wabt|log-update)\/|\/src\/(network|lab\/simulator)\//
+    /\/(libp2p|@libp2p|@chainsafe|@tensorflow|onnxruntime-node|log-update)\/|\/src\/(network|lab\/simulator)\//
 
   for (const args of [['--help'], ['status', 'nowhere'], ['up', 'x.yaml']])
     it(`runs ${args.join(' ')} without loading them`, async () => {

@@ -50,7 +50,7 @@ export class Events {
 
 /** The codec of a run without compression, and the format of its payloads for a model with two parameters. */
 export const exact: CodecChoice = { codec: 'fp32', density: 1 }
-export const format: PayloadFormat = { parameters: 2, fragments: 1, codecs: codecsOf(exact) }
+export const format: PayloadFormat = { parameters: 2, fragments: 1, density: 1, codecs: codecsOf(exact) }
 
 export interface MadeContribution {
   readonly manifest: Manifest

@@ -36,15 +36,3 @@ export async function copiedVector(values: Float32Array): Promise<Float32Array<A
 /** Copies, because the bytes may start anywhere in their buffer while floats need an alignment of four. */
 export const vectorOf = async (bytes: Uint8Array): Promise<Float32Array<ArrayBuffer>> =>
   new Float32Array((await copiedBytes(bytes)).buffer)
-
-/** Copies bytes to memory that consists of several parts with the same total length. */
-export async function copyToParts(payload: Uint8Array, parts: readonly Uint8Array[]): Promise<void> {
-  const bytes = parts.reduce((sum, { length }) => sum + length, 0)
-  if (payload.length !== bytes)
-    throw new Error(`the payload has ${payload.length} bytes, but the parameters take up ${bytes}`)
-  let start = 0
-  for (const part of parts) {
-    await copyInSlices(payload.subarray(start, start + part.length), part)
-    start += part.length
-  }
-}

@@ -1,33 +1,48 @@
-// Reads a vector from a file in slices, in any thread.
-import { closeSync, openSync, read } from 'node:fs'
-import type { FilePlace, VectorHandle } from '../vectors.js'
+// Reads and writes a vector, or other content, in a file. That works in any thread.
+import { closeSync, openSync, read, writeSync } from 'node:fs'
+import type { FilePlace, WritableHandle } from '../vectors.js'
 
 const floatBytes = Float32Array.BYTES_PER_ELEMENT
-/** Node cannot read 2 GiB at once. */
-const maxReadBytes = 2 ** 30
+/** Node cannot read or write 2 GiB at once. */
+const maxBytes = 2 ** 30
 
-/** Its `read` rejects if the file is gone or too short. */
-export function vectorIn(place: FilePlace): VectorHandle {
+/** Its `read` rejects if the file is gone or too short. It can be written only through a descriptor. */
+export function vectorIn(place: FilePlace): WritableHandle {
   return {
     length: place.length,
     place,
-    read: async (from, to) => readInto(new Float32Array(to - from), place, from),
+    read: (from, to, room = new Float32Array(to - from)) => readInto(room, place, from),
+    set: (values, at) => writeTo(place.file as number, values, place.position + at * floatBytes),
   }
 }
 
+/** The content of an open file. */
+export const contentIn = (descriptor: number, bytes: number) => ({
+  bytes,
+  descriptor,
+  read: (start: number, end: number) =>
+    readInto(new Uint8Array(end - start), { file: descriptor, position: start }),
+  write: (piece: Uint8Array, at: number) => writeTo(descriptor, piece, at),
+})
+
+export function writeTo(descriptor: number, values: Float32Array | Uint8Array, position: number): void {
+  for (let done = 0; done < values.byteLength; )
+    done += writeSync(descriptor, values, done, Math.min(maxBytes, values.byteLength - done), position + done)
+}
+
 /** Fills an array with the vector's values, starting at its element `from`. */
-export async function readInto(
-  values: Float32Array,
+export async function readInto<Values extends Float32Array | Uint8Array>(
+  values: Values,
   { file, position }: Omit<FilePlace, 'length'>,
   from = 0,
-): Promise<Float32Array> {
+): Promise<Values> {
   const descriptor = typeof file === 'string' ? openSync(file, 'r') : file
   try {
     for (let done = 0; done < values.byteLength; ) {
       const part = new Uint8Array(
         values.buffer,
         values.byteOffset + done,
-        Math.min(maxReadBytes, values.byteLength - done),
+        Math.min(maxBytes, values.byteLength - done),
       )
       done += await readSome(descriptor, part, position + from * floatBytes + done)
     }

@@ -1,4 +1,4 @@
-// Calls the methods of an object in another thread, one at a time and in order.
+// Calls the methods of an object in another thread, one at a time and in order unless the caller says otherwise.
 import { type MessagePort, type ResourceLimits, SHARE_ENV, Worker } from 'node:worker_threads'
 import { deserializeError, type SerializedError, serializeError } from '../serialized-error.js'
 
@@ -13,10 +13,12 @@ type Result<Service, Name extends keyof MethodsOf<Service>> = Awaited<ReturnType
 interface Call {
   readonly method: string
   readonly args: readonly unknown[]
+  /** Of a call that does not wait for the others. Its answer has the same. */
+  readonly id?: number
 }
 /** Sent in place of a call. The thread ends once it has answered the earlier ones. */
 const CLOSE = null
-type Answer = { readonly result: unknown } | { readonly error: SerializedError }
+type Answer = Pick<Call, 'id'> & ({ readonly result: unknown } | { readonly error: SerializedError })
 /** A service may post these at any time: the progress of the running call, or a notice that concerns no call. */
 export type Report = { readonly progress: unknown } | { readonly notice: unknown }
 
@@ -56,6 +58,8 @@ export class ServiceThread<Service, Progress = object> {
   readonly #exited: Promise<unknown>
   /** Oldest first, which is the order of the answers. */
   readonly #pending: Pending[] = []
+  readonly #atOnce = new Map<number, Pending>()
+  #ids = 0
   /** Resolves once all calls that wait for their turn were sent. */
   #sent: Promise<void> = Promise.resolve()
   #ended: Error | null = null
@@ -75,10 +79,12 @@ export class ServiceThread<Service, Progress = object> {
     this.#worker.on('message', (message: Answer | Report) => {
       if ('notice' in message) return onNotice?.(message.notice)
       if ('progress' in message) return this.#pending[0]?.onProgress?.(message.progress)
-      const call = this.#pending.shift()
+      const { id } = message
+      const call = id === undefined ? this.#pending.shift() : this.#atOnce.get(id)
       if (call === undefined) return
+      if (id !== undefined) this.#atOnce.delete(id)
       this.#refIfPending()
-      if ('error' in message) call.reject(deserialize(message.error))
+      if ('error' in message) call.reject((id === undefined ? deserialize : deserializeError)(message.error))
       else call.resolve(message.result)
     })
     this.#worker.on('error', (error) => this.#end(died(error.message, error)))
@@ -107,6 +113,20 @@ export class ServiceThread<Service, Progress = object> {
     return new Promise((resolve, reject) => {
       this.#worker.postMessage({ method, args } satisfies Call, transfer)
       this.#pending.push({ resolve, reject, onProgress })
+      this.#refIfPending()
+    })
+  }
+
+  /** Like `call`, but it begins as soon as the running calls wait for something. */
+  callAtOnce<Name extends keyof MethodsOf<Service> & string>(
+    method: Name,
+    args: Args<Service, Name>,
+    transfer: ArrayBuffer[] = [],
+  ): Promise<Result<Service, Name>> {
+    if (this.#ended !== null) return Promise.reject(this.#ended)
+    return new Promise((resolve, reject) => {
+      this.#worker.postMessage({ method, args, id: ++this.#ids } satisfies Call, transfer)
+      this.#atOnce.set(this.#ids, { resolve, reject })
       this.#refIfPending()
     })
   }
@@ -144,13 +164,14 @@ export class ServiceThread<Service, Progress = object> {
 
   #refIfPending(): void {
     if (this.#isNative) return
-    if (this.#pending.length > 0) this.#worker.ref()
+    if (this.#pending.length + this.#atOnce.size > 0) this.#worker.ref()
     else this.#worker.unref()
   }
 
   #end(reason: Error): void {
     this.#ended ??= reason
-    for (const { reject } of this.#pending.splice(0)) reject(this.#ended)
+    for (const { reject } of [...this.#pending.splice(0), ...this.#atOnce.values()]) reject(this.#ended)
+    this.#atOnce.clear()
   }
 }
 
@@ -167,14 +188,14 @@ export function serve<Service extends object>(
   onNotice: (notice: unknown) => void = () => {},
 ): void {
   if (port === null) throw new Error('This program has to run in a worker thread.')
-  const answer = async ({ method, args }: Call): Promise<void> => {
+  const answer = async ({ method, args, id }: Call): Promise<void> => {
     let service: Service
     try {
       service = await opening
       const result = await (service as Record<string, (...args: unknown[]) => unknown>)[method](...args)
-      port.postMessage({ result } satisfies Answer, buffersIn(result))
+      port.postMessage({ result, id } satisfies Answer, buffersIn(result))
     } catch (error) {
-      return port.postMessage({ error: serializeError(error) } satisfies Answer)
+      return port.postMessage({ error: serializeError(error), id } satisfies Answer)
     }
     idle(service)
   }
@@ -182,6 +203,7 @@ export function serve<Service extends object>(
   let previous: Promise<unknown> = Promise.resolve(opening).catch(() => {})
   port.on('message', (call: Call | typeof CLOSE | { readonly notice: unknown }) => {
     if (call !== CLOSE && 'notice' in call) return onNotice(call.notice)
+    if (call?.id !== undefined) return void answer(call)
     // In a worker, `exit` ends only the thread.
     previous = previous.then(() => (call === CLOSE ? process.exit() : answer(call)))
   })

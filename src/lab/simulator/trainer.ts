@@ -149,7 +149,8 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
     const control = { isAborted: false, isCutShort: false }
     this.#sharing = control
     const fault = sabotage(peer.name)
-    const average: AverageGradient = ({ values, norm, targets }) => {
+    const average: AverageGradient = ({ values: given, norm, targets }) => {
+      const values = inMemory(given)
       if (fault === 'engine-fails') throw new Error('the engine failed')
       if (fault === 'not-finite') values[0] = Number.NaN
       if (fault === 'too-large') for (const i of values.keys()) values[i] *= 1_000

@@ -16,8 +16,8 @@ import type { Dispatch } from '../runtime/driver.js'
 import { Rounds } from '../runtime/rounds.js'
 import { StepExchanges } from '../runtime/step-exchange.js'
 import { SwarmPeer, type SwarmPeerParts } from '../runtime/swarm-peer.js'
-import { simdArithmetic } from '../simd-arithmetic.js'
 import { OuterThreadDied } from '../state/outer-thread.js'
+import { vectorThread } from '../state/vector-thread.js'
 import type { StorableSnapshot } from '../store/snapshot.js'
 import { StoreError } from '../store/store-error.js'
 import type { RealPeer } from './enter-run.js'
@@ -32,10 +32,13 @@ export function assembleCore(
   const { setup, fail } = parts
   const first = ownStates.firstVersion(trainer)
   let hasGenesis = entered.isKept || entered.founds
+  const world = isLarge(setup.parameters)
+    ? { ...realWorld, vectorThread: vectorThread(peer.disk.paths.residuals) }
+    : realWorld
   const core: RealPeer = new SwarmPeer({
     ...parts,
     mesh,
-    world: realWorld,
+    world,
     log: identity.replica.log,
     payloads: identity.replica.payloads,
     snapshots: ownStates.snapshots,
@@ -71,12 +74,12 @@ export function assembleCore(
     const { stream } = entered.dataset
     // Each site of a federated run has a dataset of its own.
     if (!isPrivate(entered.genesis.run)) stream?.useMembers(mesh, () => replicasKnownTo(core.driver.state))
-    const encode = (uncoded: EncodeRequest) => encodeGradient(uncoded, realWorld)
+    const encode = (uncoded: EncodeRequest) => encodeGradient(uncoded, world)
     const shared = {
       trainer,
       encode,
       time: account,
-      world: realWorld,
+      world,
       dispatch,
       fail,
       feed: stream?.feed,
@@ -91,10 +94,9 @@ export function assembleCore(
       ...shared,
       records: workerFiles,
       newVector: workerFiles.newVector,
-      exchanges: new StepExchanges({ mesh, world: realWorld, clip: setup.run.inner.clip, hasRoom, isOfSite }),
+      exchanges: new StepExchanges({ mesh, world, clip: setup.run.inner.clip, hasRoom, isOfSite }),
       run: setup.run,
       ...(hasSlowHost(setup) && { hasSlowHost: true }),
-      ...((hasSlowHost(setup) || setup.splitting) && { arithmetic: simdArithmetic() }),
     })
     if (record !== null) rounds.restore(record)
     return { rounds, apart: new ApartWork({ ...shared, setup, rounds, mesh, records: apart }) }

@@ -3,39 +3,39 @@
 // The team head fetches and checks the part of each member, and encodes their weighted mean with error feedback. A part
 // that is unavailable or invalid is left out with a warning. If averaging fails altogether, the team head reports its
 // own contribution instead, so the core always gets an `aggregated` event.
+//
+// A member that has shared all its steps with the head has arrived where the head has. Its part is not fetched.
 
 import type { AssignmentId, Hash } from '../../base/ids.js'
 import { sum } from '../../base/statistics.js'
-import type { Vector } from '../../base/vectors.js'
-import { sliceOf, type WritableVector } from '../../base/vectors.js'
+import type { Vector, WritableVector } from '../../base/vectors.js'
 import type { EffectOf, ReadyPart } from '../../protocol/core/events.js'
 import type { Verdict } from '../../protocol/core/ledger/entries.js'
 import type { Manifest, Part } from '../../protocol/core/ledger/manifest.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
-import { codecNamed } from '../../protocol/vectors/codec.js'
-import { cosine, Sketcher } from '../../protocol/vectors/sketch.js'
+import { cosine } from '../../protocol/vectors/sketch.js'
 import type { EncodedGradient } from './coding.js'
-import { decodeLazily } from './contents.js'
 import type { Dispatch } from './driver.js'
 import { inTurn } from './in-turn.js'
-import { formatProblem, type PayloadFormat, payloadProblem } from './payload-check.js'
+import type { JobWorld } from './jobs.js'
+import { checkPayload, formatProblem, type PayloadFormat } from './payload-check.js'
 import { reasonOf } from './reason.js'
 import type { Rounds } from './rounds.js'
-import type { World } from './world.js'
 
 export interface AggregateParts {
   readonly mesh: Pick<Mesh, 'fetch'>
   readonly format: PayloadFormat
   readonly compression: RunConfig['compression']
   readonly rounds: Pick<Rounds, 'payload' | 'coding'>
-  readonly world: Pick<World, 'yieldToEventLoop'>
+  readonly world: JobWorld
   readonly warn: (message: string) => void
   readonly dispatch: Dispatch
 }
 
 interface CheckedPart extends ReadyPart {
-  readonly values: Vector
+  /** Null if the team head's own part stands for it. */
+  readonly payload: Uint8Array | null
   readonly sketch?: Float32Array | null
 }
 
@@ -109,18 +109,18 @@ export class Aggregates {
     }
     if (base !== own.base) throw new Error(`${assignment}: it starts from version ${base}`)
     rejectIf(formatProblem(manifest, format))
+    if (manifest !== own && tookSameSteps(manifest, own)) return { ...part, payload: null }
     const payload =
       rounds.payload(manifest) ?? (await mesh.fetch({ kind: 'payload', hash }, [worker], hash, { atMost }))
-    const sketcher = format.isWatched ? new Sketcher(format.parameters) : undefined
-    rejectIf(await payloadProblem(manifest, payload, format, world, sketcher))
+    const { problem, sketch } = await checkPayload(manifest, payload, format, world)
+    rejectIf(problem)
     // The norm is checked last, so that a malformed part is reported as invalid whatever its norm.
     const expectedNorm = own.norm * Math.max(1, manifest.steps / own.steps)
     if (own.staysInSite && manifest.norm > Math.max(maxNormRatio * expectedNorm, part.allowedNorm))
       throw new Error(
         `${assignment}: it moves the parameters over ${maxNormRatio} times as far as this machine's own`,
       )
-    const values = decodeLazily(payload, format.parameters, codecNamed(format.codecs, manifest.codec))
-    return { ...part, values, sketch: sketcher?.sketch() }
+    return { ...part, payload, sketch }
   }
 
   async #average(team: readonly CheckedPart[], own: Manifest, codec = own.codec): Promise<Manifest> {
@@ -131,14 +131,21 @@ export class Aggregates {
     } = this.parts
     if (team[0]?.manifest !== own) return own
     const parts = team.map((part, i) => summarizePart(part, team[(i + 1) % team.length]))
-    if (team.length === 1) return { ...own, parts }
+    const fetched = team.filter(({ payload }) => payload !== null)
+    if (team.length === 1 || (fetched.length === 1 && codec === own.codec)) return { ...own, parts }
+    const total = sum(team.map(({ weight }) => weight))
+    const others = sum(fetched.slice(1).map(({ weight }) => weight))
+    const terms = fetched.map(({ payload, manifest, weight }, i) => ({
+      ...{ payload: payload!, codec: manifest.codec },
+      weight: (i === 0 ? total - others : weight) / total,
+    }))
     while (this.#residualBuffers.length < 2)
       this.#residualBuffers.push(
         (await coding.newVector?.(format.parameters)) ?? new Float32Array(format.parameters),
       )
     this.#latest = null
     const coded = await coding.encode({
-      gradient: weightedMean(team),
+      gradient: { length: format.parameters, terms },
       residual: this.#residual,
       into: this.#residualBuffers.find((vector) => vector !== this.#residual),
       codec,
@@ -168,17 +175,11 @@ function summarizePart({ manifest, waitedMs, sketch }: CheckedPart, next: Checke
   }
 }
 
-function weightedMean(team: readonly CheckedPart[]): Vector {
-  const total = sum(team.map(({ weight }) => weight))
-  return {
-    length: team[0].values.length,
-    async read(from, to) {
-      const mean = new Float32Array(to - from)
-      for (const { values, weight } of team) {
-        const [slice, share] = [await sliceOf(values, from, to), weight / total]
-        for (let i = 0; i < mean.length; i++) mean[i] += share * slice[i]
-      }
-      return mean
-    },
-  }
-}
+/** Members of one team differ by their rounding errors, and by the moments and residuals that they began with. */
+const sameNorm = 0.05
+
+/** Whether two machines have shared all steps of a round, and their norms confirm that they have moved alike. */
+const tookSameSteps = (a: Manifest, b: Manifest): boolean =>
+  [a, b].every(({ shared, aheadMs }) => shared?.steps && !shared.isBroken && !shared.corrupt && !aheadMs) &&
+  [a.steps, a.shared?.steps, b.shared?.steps].every((steps) => steps === b.steps) &&
+  Math.abs(a.norm - b.norm) <= sameNorm * b.norm

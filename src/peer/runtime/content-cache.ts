@@ -1,6 +1,6 @@
 // A cache of the most recently added contents, keyed by hash, for other peers to download.
 import type { Hash } from '../../base/ids.js'
-import type { BulkContent, Fetched } from '../../protocol/ports/mesh.js'
+import type { Fetched } from '../../protocol/ports/mesh.js'
 import { release } from './contents.js'
 
 /**
@@ -17,13 +17,13 @@ export class ContentCache {
     for (const old of [...this.#entries.keys()].slice(0, -this.capacity)) this.#remove(old)
   }
 
-  open(name: Hash): Uint8Array | BulkContent | null {
+  open(name: Hash): Fetched | null {
     const entry = this.#entries.get(name)
     if (entry === undefined) return null
     const { content } = entry
     if (content instanceof Uint8Array) return content
     entry.users++
-    return { bytes: content.bytes, read: content.read, close: () => dropReference(entry) }
+    return { ...content, close: () => dropReference(entry) }
   }
 
   clear(): void {

@@ -1,8 +1,8 @@
 // Helpers for byte buffers as large as a model. A buffer may be in memory or in a file, so it is accessed in slices.
 import type { Hash } from '../../base/ids.js'
 import { ContentHasher } from '../../base/node/content-name.js'
-import { inSlices } from '../../base/slices.js'
-import { sliceOf, type Vector } from '../../base/vectors.js'
+import { vectorIn } from '../../base/node/file-vector.js'
+import { overSlices, type Vector, type WritableVector } from '../../base/vectors.js'
 import type { BulkContent, Fetched } from '../../protocol/ports/mesh.js'
 import type { Codec } from '../../protocol/vectors/codec.js'
 import { fp32 } from '../../protocol/vectors/fp32.js'
@@ -21,32 +21,6 @@ export const allocateInMemory: AllocateContent = (length) => {
   return { content, write: (bytes, at) => content.set(bytes, at) }
 }
 
-/** Fills a buffer sequentially while computing the hash that names its content. */
-export class HashingWriter {
-  readonly #room: WritableContent
-  readonly #hasher: ContentHasher
-  #written = 0
-
-  constructor(newRoom: AllocateContent, bytes: number) {
-    this.#room = newRoom(bytes)
-    this.#hasher = new ContentHasher(bytes)
-  }
-
-  get content(): Fetched {
-    return this.#room.content
-  }
-
-  append(bytes: Uint8Array): void {
-    this.#room.write(bytes, this.#written)
-    this.#hasher.update(bytes)
-    this.#written += bytes.length
-  }
-
-  name(): Hash {
-    return this.#hasher.name()
-  }
-}
-
 type Content = Uint8Array | BulkContent
 
 const asContent = (content: Content): BulkContent =>
@@ -62,14 +36,20 @@ export const release = (content: Content): void => asContent(content).close?.()
  */
 export const decodeLazily = (content: Content, length: number, codec: Codec = fp32): Vector => ({
   length,
-  read: async (from, to) =>
-    codec.decode(await asContent(content).read(codec.encodedBytes(from), codec.encodedBytes(to)), to - from),
+  read: async (from, to, room) => {
+    const bytes = await asContent(content).read(codec.encodedBytes(from), codec.encodedBytes(to))
+    return codec.decode(bytes, to - from, room)
+  },
 })
+
+/** Content that this peer has allocated for a vector, as that vector. */
+export const vectorOver = (content: Fetched, length: number): WritableVector =>
+  content instanceof Uint8Array
+    ? new Float32Array(content.buffer, content.byteOffset, length)
+    : vectorIn({ file: content.descriptor, position: 0, length })
 
 export async function digestOf(vector: Vector, world: Pick<World, 'yieldToEventLoop'>): Promise<Hash> {
   const hasher = new ContentHasher(fp32.encodedBytes(vector.length))
-  await inSlices(world, vector.length, async (from, to) =>
-    hasher.update(bytesUnder(await sliceOf(vector, from, to))),
-  )
+  await overSlices(world, { vector }, {}, (slices) => hasher.update(bytesUnder(slices.vector)))
   return hasher.name()
 }

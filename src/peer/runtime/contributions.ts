@@ -8,11 +8,10 @@ import type { Hash, PeerId } from '../../base/ids.js'
 import type { NewEvent } from '../../protocol/core/events.js'
 import type { Manifest } from '../../protocol/core/messages.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
-import { Sketcher } from '../../protocol/vectors/sketch.js'
 import type { Dispatch } from './driver.js'
-import { formatProblem, maxPayloadBytes, type PayloadFormat, payloadProblem } from './payload-check.js'
+import type { JobWorld } from './jobs.js'
+import { checkPayload, formatProblem, maxPayloadBytes, type PayloadFormat } from './payload-check.js'
 import { reasonOf } from './reason.js'
-import type { World } from './world.js'
 
 /** The limits of the in-memory cache. The newest payload is never evicted, and replicas have older ones on disk. */
 const memoryLimits = { payloads: 32, bytes: 256 * 2 ** 20 } as const
@@ -43,7 +42,7 @@ export class Contributions {
     private readonly disk: DurablePayloads,
     private readonly dispatch: Dispatch,
     private readonly fail: (error: unknown) => void,
-    private readonly world: Pick<World, 'yieldToEventLoop'>,
+    private readonly world: JobWorld,
   ) {}
 
   /** Whether a contribution to this run may have this format and size. */
@@ -55,13 +54,13 @@ export class Contributions {
    * Handles a payload whose chunks have all arrived. It is checked, then stored, and only then reported to the core.
    */
   async arrived(from: PeerId, manifest: Manifest, payload: Uint8Array): Promise<void> {
-    const sketcher = this.format.isWatched ? new Sketcher(this.format.parameters) : undefined
     this.#checking.add(manifest.payload)
-    const problem = await payloadProblem(manifest, payload, this.format, this.world, sketcher)
+    const checked = await checkPayload(manifest, payload, this.format, this.world).catch(this.fail)
     this.#checking.delete(manifest.payload)
+    if (checked === undefined) return
+    const { problem, sketch } = checked
     if (problem === null) {
       this.#cache(manifest.payload, payload)
-      const sketch = sketcher?.sketch()
       const event = { type: 'contribution', from, manifest, problem, ...(sketch && { sketch }) } as const
       return this.#storeAndReport(manifest.payload, payload, event)
     }

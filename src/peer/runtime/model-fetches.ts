@@ -9,7 +9,7 @@ import { type Vector, whileKept } from '../../base/vectors.js'
 import type { EffectOf } from '../../protocol/core/events.js'
 import type { Broadcast, Delta } from '../../protocol/core/ledger/broadcast.js'
 import type { BulkContent, Fetched, Mesh } from '../../protocol/ports/mesh.js'
-import { type CodecName, codecNamed } from '../../protocol/vectors/codec.js'
+import { type CodecName, codecOf } from '../../protocol/vectors/codec.js'
 import { applyDeltas, type BroadcastTools } from './broadcasts.js'
 import { ContentCache } from './content-cache.js'
 import { release } from './contents.js'
@@ -169,11 +169,11 @@ export class ModelFetches {
     { digest, since }: Broadcast,
     { donors, neighbours, isFromHead }: ThetaRequest,
   ): Promise<Fetched> {
-    const { mesh, states, codecs, parameters } = this.parts
+    const { mesh, states, density, parameters } = this.parts
     const fetch = (hash: Hash, codec: CodecName, first: readonly PeerId[] = []) =>
       fetchFromNearest({ neighbours: first, donors: donors.slice(0, 1), isFromHead }, (peers) =>
         mesh.fetchLarge({ kind: 'payload', hash }, peers, hash, {
-          atMost: codecNamed(codecs, codec).encodedBytes(parameters),
+          atMost: codecOf(codec, density).encodedBytes(parameters),
         }),
       )
     const fetchDelta = async ({ payload, codec }: Delta): Promise<Uint8Array | BulkContent> => {

@@ -3,10 +3,9 @@
 // After a round, the worker keeps training on that round's unread data, which the leader reserves for its next round.
 // These are the "steps ahead". If the next round does begin with that data, their update is added to the round's base
 // version, and they count as its first steps. Otherwise they are discarded. Either way, no step is contributed twice.
-import { inSlices } from '../../base/slices.js'
 import { sum } from '../../base/statistics.js'
 import { StepsAhead } from '../../base/steps-ahead.js'
-import { sliceOf, type Vector, whileKept } from '../../base/vectors.js'
+import { type Vector, type WritableVector, whileKept } from '../../base/vectors.js'
 import {
   batchShareOf,
   maxSteps,
@@ -21,7 +20,8 @@ import {
   type StepProgress,
   type Trainer,
 } from '../../protocol/ports/trainer.js'
-import { subtract } from '../../protocol/vectors/vector.js'
+import type { GradientEncoder } from './coding.js'
+import { computeAll, type JobWorld } from './jobs.js'
 import type { TimeTracker } from './time-tracker.js'
 import type { World } from './world.js'
 
@@ -33,28 +33,11 @@ const maxCalls = 24
 /** A round's result. `aheadMs` is the part of its training time that was spent before the round began. */
 export type OverlappedResult = RoundResult & { readonly aheadMs?: number }
 
-/** Vector arithmetic on slices of at most `sliceValues` elements. */
-export interface SliceArithmetic {
-  subtract(x: Float32Array, y: Float32Array, into: Float32Array): Promise<void>
-  /** Subtracts a pseudo-gradient from `position`, and adds it to `moved`. */
-  advance(gradient: Float32Array, position: Float32Array, moved: Float32Array): Promise<void>
-}
-
-export const plainArithmetic: SliceArithmetic = {
-  subtract: async (x, y, into) => void subtract(x, y, into),
-  advance: async (gradient, position, moved) => {
-    for (let i = 0; i < gradient.length; i++) {
-      position[i] -= gradient[i]
-      moved[i] += gradient[i]
-    }
-  },
-}
-
 export class Overlap {
   /** The worker's current parameters. The array is empty until the first round that allows steps ahead. */
-  #position = new Float32Array()
+  #position: WritableVector = new Float32Array()
   /** The accumulated pseudo-gradient of the steps ahead. The rest of their round is then added to it. */
-  #moved = new Float32Array()
+  #moved: WritableVector = new Float32Array()
   /** The latest finished round and its number of steps. It is null once steps ahead have been started from it. */
   #last: { readonly round: PlannedRound; readonly steps: number } | null = null
   /** The steps ahead and the data that they read, until a round adopts them or they are discarded. */
@@ -65,10 +48,11 @@ export class Overlap {
   constructor(
     private readonly trainer: Pick<Trainer, 'train' | 'cutShort'>,
     private readonly time: TimeTracker,
-    private readonly world: Pick<World, 'now' | 'yieldToEventLoop'>,
+    private readonly world: Pick<World, 'now'> & JobWorld,
     /** Whether all steps ahead are one call, which the next round cuts short. On a GPU, a call costs as much as a step. */
     private readonly usesOneCall = false,
-    private readonly arithmetic = plainArithmetic,
+    private readonly newVector: Required<GradientEncoder>['newVector'] = async (length) =>
+      new Float32Array(length),
   ) {}
 
   /** Trains a round. The steps ahead count towards it if it begins with their data. */
@@ -105,8 +89,17 @@ export class Overlap {
         const round = { ...truncateRound(remainderOfRound(data, taken), stepsPerCall), theta: this.#position }
         const result = await this.#runTrainer(round, (report) => reports.push(report))
         if (resultRead !== undefined) await resultRead
-        if (taken === 0 && !this.usesOneCall) this.#moved.fill(0)
-        await (this.usesOneCall ? this.#setMoved(result.gradient) : this.#advance(result.gradient))
+        const [g, position, moved] = [result.gradient, this.#position, this.#moved]
+        // After a single call, the position is not needed: the next round recomputes it.
+        if (this.usesOneCall) await computeAll(this.world, 'moved = g', { g }, { moved })
+        else if (taken > 0) await this.#advance(g)
+        else
+          await computeAll(
+            this.world,
+            'position = position - g; moved = g',
+            { position, g },
+            { position, moved },
+          )
         taken += stepsPerCall
         // If an engine fails, the trainer repeats the steps and their reports, so only the last reports count.
         return reports.slice(-result.steps)
@@ -140,9 +133,11 @@ export class Overlap {
     const waitedMs = this.world.now() - beganAt
     const ahead = data === undefined ? 0 : countCoveredSteps(round, data, taken.length)
     if (this.#position.length === 0)
-      [this.#position, this.#moved] = [0, 1].map(() => new Float32Array(theta.length))
-    if (ahead === 0) this.#moved.fill(0)
-    await this.#rebase(theta)
+      [this.#position, this.#moved] = [await this.newVector(theta.length), await this.newVector(theta.length)]
+    const [position, moved] = [this.#position, this.#moved]
+    if (ahead === 0)
+      await computeAll(this.world, 'position = theta; moved = 0', { theta }, { position, moved })
+    else await computeAll(this.world, 'position = theta - moved', { theta, moved }, { position })
     if (attempt.aborted) throw new RoundAborted()
     for (const [i, report] of taken.slice(0, ahead).entries()) onStep({ ...report, step: i + 1 })
     const rest = await this.#runTrainer(
@@ -174,28 +169,9 @@ export class Overlap {
     return result
   }
 
-  /** Sets the position to a new version plus the update of the steps ahead. */
-  #rebase(theta: Vector): Promise<void> {
-    const [position, moved] = [this.#position, this.#moved]
-    return inSlices(this.world, theta.length, async (from, to) => {
-      const values = await sliceOf(theta, from, to)
-      await this.arithmetic.subtract(values, moved.subarray(from, to), position.subarray(from, to))
-    })
-  }
-
-  /** Sets the accumulated pseudo-gradient. The position is not updated, because the next round recomputes it. */
-  #setMoved(gradient: Vector): Promise<void> {
-    return inSlices(this.world, gradient.length, async (from, to) =>
-      this.#moved.set(await sliceOf(gradient, from, to), from),
-    )
-  }
-
-  #advance(gradient: Vector): Promise<void> {
-    const [position, moved] = [this.#position, this.#moved]
-    return inSlices(this.world, gradient.length, async (from, to) => {
-      const values = await sliceOf(gradient, from, to)
-      await this.arithmetic.advance(values, position.subarray(from, to), moved.subarray(from, to))
-    })
+  #advance(g: Vector): Promise<void> {
+    const both = { position: this.#position, moved: this.#moved }
+    return computeAll(this.world, 'position = position - g; moved = moved + g', { ...both, g }, both)
   }
 }
 

@@ -1,15 +1,12 @@
-// Checks a payload against its manifest, in slices, so that the thread can do other work in between.
+// Checks a payload against its manifest. The mesh has verified its hash.
 
 import type { CodecName } from '../../base/codec-names.js'
-import { ContentHasher } from '../../base/node/content-name.js'
-import { inSlices } from '../../base/slices.js'
 import type { Manifest } from '../../protocol/core/messages.js'
 import type { Codec } from '../../protocol/vectors/codec.js'
-import { ContributionCheck } from '../../protocol/vectors/contribution.js'
 import { fp32 } from '../../protocol/vectors/fp32.js'
 import { fragmentAt, lengthOf } from '../../protocol/vectors/fragments.js'
-import type { Sketcher } from '../../protocol/vectors/sketch.js'
-import type { World } from './world.js'
+import type { CheckedPayload } from '../../protocol/vectors/jobs/checking.js'
+import { type JobWorld, runJob } from './jobs.js'
 
 /** The format of a run's payloads. */
 export interface PayloadFormat {
@@ -18,6 +15,8 @@ export interface PayloadFormat {
   readonly fragments: number
   /** The codecs that the run allows. */
   readonly codecs: ReadonlyMap<CodecName, Codec>
+  /** The share of the values that top-k sends. */
+  readonly density: number
   /** Whether the run merges models that were trained without a leader. Merges use fp32, whatever the run's codecs. */
   readonly merges?: boolean
   /** Whether the leader compares contributions by their sketches. */
@@ -59,40 +58,26 @@ export const maxPayloadBytes = ({ parameters, codecs }: PayloadFormat): number =
 const valuesIn = (fragment: number | undefined, parameters: number, fragments: number): number =>
   lengthOf(fragmentAt(parameters, fragments, fragment ?? 0))
 
-/**
- * Checks a payload's format, hash, values and norm. Returns the reason for rejecting it, or null if it is valid. The
- * caller must not modify the payload until the promise resolves.
- *
- * @param sketcher receives the decoded values
- */
-export async function payloadProblem(
+/** Checks a payload's format, values and norm. The caller must not modify it until the promise resolves. */
+export async function checkPayload(
   manifest: Manifest,
   payload: Uint8Array,
   format: PayloadFormat,
-  world: Pick<World, 'yieldToEventLoop'>,
-  sketcher?: Sketcher,
-): Promise<string | null> {
-  const { parameters, fragments } = format
-  const { fragment } = manifest
-  const codec = codecOf(manifest, format)
+  world: JobWorld,
+): Promise<CheckedPayload> {
   const problem = formatProblem({ ...manifest, bytes: payload.length }, format)
-  if (problem !== null || codec === undefined) return problem
-  const values = valuesIn(fragment, parameters, fragments)
-  const hasher = new ContentHasher(payload.length)
-  const check = new ContributionCheck()
-  let malformed: string | null = null
-  await inSlices(world, values, (from, to) => {
-    const slice = payload.subarray(codec.encodedBytes(from), codec.encodedBytes(to))
-    hasher.update(slice)
-    try {
-      if (malformed !== null) return
-      const decoded = codec.decode(slice, to - from)
-      check.add(decoded)
-      sketcher?.add(decoded)
-    } catch (error) {
-      malformed = `its payload is not valid ${codec.name}: ${(error as Error).message}`
-    }
+  if (problem !== null) return { problem }
+  const { parameters, fragments, density, isWatched } = format
+  const { codec, norm, fragment } = manifest
+  const length = valuesIn(fragment, parameters, fragments)
+  // Handing an uncompressed payload to another thread would take longer than checking it.
+  const where = codec === 'fp32' ? { ...world, vectorThread: undefined } : world
+  return runJob(where, 'checkPayload', {
+    payload,
+    length,
+    codec,
+    density,
+    norm,
+    ...(isWatched && { sketched: parameters }),
   })
-  if (hasher.name() !== manifest.payload) return 'its payload does not match the hash in its manifest'
-  return malformed ?? check.problem(manifest, values)
 }

@@ -2,18 +2,14 @@
 // in slices, so that the event loop stays responsive.
 
 import { inSlices } from '../../base/slices.js'
-import { sliceOf, type Vector, type WritableVector } from '../../base/vectors.js'
+import type { Vector, WritableVector } from '../../base/vectors.js'
 import type { Codec } from '../../protocol/vectors/codec.js'
-import {
-  positionAfter,
-  type Residual,
-  subtractInPlace,
-  withoutRound,
-} from '../../protocol/vectors/error-feedback.js'
+import type { Named } from '../../protocol/vectors/elementwise.js'
+import { positionAfter, type Residual, undoingRound } from '../../protocol/vectors/error-feedback.js'
 import { type Fragment, fragmentAt, lengthOf } from '../../protocol/vectors/fragments.js'
 import { type MixingState, mixIn } from '../../protocol/vectors/mixing.js'
-import { subtract } from '../../protocol/vectors/vector.js'
-import type { World } from './world.js'
+import { decodeLazily } from './contents.js'
+import { computeAll, type JobWorld } from './jobs.js'
 
 /** One of the worker's own contributions that theta does not include yet. */
 export interface UnmergedContribution {
@@ -25,56 +21,40 @@ export interface UnmergedContribution {
 }
 
 export class Positions {
-  constructor(private readonly world: Pick<World, 'yieldToEventLoop'>) {}
+  constructor(private readonly world: JobWorld) {}
 
   /**
    * Applies one of the worker's own contributions to `start`, including the part that compression lost. The
    * contribution must cover all parameters.
    */
-  async applyContribution(
+  applyContribution(
     start: Vector,
     { payload, codec, residual }: UnmergedContribution,
   ): Promise<Float32Array> {
-    return this.#buildInSlices(start.length, async (from, to) => {
-      const sent = codec.decode(payload.subarray(codec.encodedBytes(from), codec.encodedBytes(to)), to - from)
-      return positionAfter(
-        await sliceOf(start, from, to),
-        sent,
-        residual && (await sliceResidual(residual, from, to)),
-      )
-    })
+    const sent = decodeLazily(payload, start.length, codec)
+    return residual === null
+      ? this.endOf(start, sent)
+      : this.#build(positionAfter, { start, sent, ...residual })
   }
 
   /** Returns `start - gradient`, the parameters at the end of a round with this pseudo-gradient. */
   endOf(start: Vector, gradient: Vector): Promise<Float32Array> {
-    return this.#buildInSlices(start.length, async (from, to) =>
-      subtract(await sliceOf(start, from, to), await sliceOf(gradient, from, to)),
-    )
+    return this.#build('end = start - gradient', { start, gradient })
   }
 
-  /** Returns `start + share * (to - from)`. */
-  async addScaledDifference(
-    start: Float32Array,
-    share: number,
-    from: Float32Array,
-    to: Float32Array,
-  ): Promise<Float32Array> {
-    const moved = new Float32Array(start.length)
-    await inSlices(this.world, start.length, (first, end) => {
-      for (let i = first; i < end; i++) moved[i] = start[i] + share * (to[i] - from[i])
-    })
-    return moved
+  addScaledDifference(start: Vector, share: number, from: Vector, to: Vector): Promise<Float32Array> {
+    return this.#build('end = start + share * (to - from)', { start, share, from, to })
   }
 
-  /** Undoes the change that a refused or expired round made to the residual, and writes the result to `into`. */
-  undoResidualChange(residual: Vector, change: Residual<Vector>, into: WritableVector): Promise<void> {
-    return inSlices(this.world, residual.length, async (from, to) =>
-      into.set(withoutRound(await sliceOf(residual, from, to), await sliceResidual(change, from, to)), from),
-    )
+  /** Undoes the change that a refused or expired round made to the residual, and writes the result to `rest`. */
+  undoResidualChange(residual: Vector, change: Residual<Vector>, rest: WritableVector): Promise<void> {
+    return computeAll(this.world, undoingRound, { residual, ...change }, { rest })
   }
 
   /**
-   * Returns theta plus all of the worker's progress that theta lacks: its residual and its pending contributions.
+   * Returns theta plus all of the worker's progress that theta lacks: its residual and its pending contributions. If it
+   * continued without the progress that it has not sent, it would make that progress again. If the outer step applies
+   * contributions unchanged, this position is where the worker's latest round ended.
    *
    * @param unapplied contributions that have left the residual but are not in theta yet
    */
@@ -83,16 +63,12 @@ export class Positions {
     residual: Vector | null,
     unapplied: readonly UnmergedContribution[],
   ): Promise<Float32Array> {
-    const position = await this.#copy(theta)
-    if (residual !== null)
-      await inSlices(this.world, position.length, async (from, to) =>
-        subtractInPlace(position, await sliceOf(residual, from, to), from),
-      )
-    for (const { payload, codec, fragment } of unapplied)
-      await inSlices(this.world, lengthOf(fragment), (from, to) => {
-        const slice = payload.subarray(codec.encodedBytes(from), codec.encodedBytes(to))
-        subtractInPlace(position, codec.decode(slice, to - from), fragment.start + from)
-      })
+    const position = await (residual === null ? this.#copy(theta) : this.endOf(theta, residual))
+    for (const { payload, codec, fragment } of unapplied) {
+      const part = position.subarray(fragment.start, fragment.end)
+      const sent = decodeLazily(payload, lengthOf(fragment), codec)
+      await computeAll(this.world, 'part = part - sent', { part, sent }, { part })
+    }
     return position
   }
 
@@ -122,25 +98,14 @@ export class Positions {
     return drift
   }
 
-  #copy(values: Vector): Promise<Float32Array> {
-    return this.#buildInSlices(values.length, (from, to) => sliceOf(values, from, to))
+  #copy(start: Vector): Promise<Float32Array> {
+    return this.#build('end = start', { start })
   }
 
-  async #buildInSlices(
-    length: number,
-    part: (from: number, to: number) => Promise<Float32Array>,
-  ): Promise<Float32Array> {
-    const result = new Float32Array(length)
-    await inSlices(this.world, length, async (from, to) => result.set(await part(from, to), from))
-    return result
+  /** Returns the vector `end` of a formula. */
+  async #build(formula: string, inputs: Named<Vector | number> & { start: Vector }): Promise<Float32Array> {
+    const end = new Float32Array(inputs.start.length)
+    await computeAll(this.world, formula, inputs, { end })
+    return end
   }
 }
-
-const sliceResidual = async (
-  { before, after }: Residual<Vector>,
-  from: number,
-  to: number,
-): Promise<Residual> => ({
-  before: await sliceOf(before, from, to),
-  after: await sliceOf(after, from, to),
-})

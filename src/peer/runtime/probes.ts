@@ -1,12 +1,14 @@
 // Probes a suspect worker's contribution: measures how much a short step along it lowers the validation loss,
 // and the same for another worker's contribution. The core compares the two. If a probe cannot be run, the
 // contribution is accepted.
+
 import type { Version } from '../../base/ids.js'
 import { keep, sliceOf, type Vector, whileKept, wholeOf } from '../../base/vectors.js'
 import type { EffectOf } from '../../protocol/core/events.js'
 import type { Gains } from '../../protocol/outer/harm.js'
 import { isLarge } from '../../protocol/outer/memory.js'
 import { type Codec, type CodecName, codecNamed } from '../../protocol/vectors/codec.js'
+import { compute } from '../../protocol/vectors/elementwise.js'
 import { decodeLazily } from './contents.js'
 import type { Contributions } from './contributions.js'
 import type { Dispatch } from './driver.js'
@@ -95,8 +97,9 @@ export class Probes {
 /** Returns `theta - share * g` as a vector that is computed lazily. */
 const stepAlong = (theta: Vector, g: Vector, share: number): Vector => ({
   length: theta.length,
-  read: async (from, to) => {
+  read: async (from, to, end = new Float32Array(to - from)) => {
     const [start, step] = await Promise.all([sliceOf(theta, from, to), sliceOf(g, from, to)])
-    return start.map((value, i) => value - share * step[i])
+    compute('end = start - share * step', { start, share, step }, { end })
+    return end
   },
 })

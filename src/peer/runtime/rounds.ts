@@ -24,7 +24,8 @@ import type { MixingState } from '../../protocol/vectors/mixing.js'
 import type { GradientEncoder } from './coding.js'
 import type { Dispatch } from './driver.js'
 import { inTurn } from './in-turn.js'
-import { Overlap, type OverlappedResult, type SliceArithmetic } from './overlap.js'
+import type { JobWorld } from './jobs.js'
+import { Overlap, type OverlappedResult } from './overlap.js'
 import { Positions, type UnmergedContribution } from './positions.js'
 import { reasonOf } from './reason.js'
 import { Residuals } from './residuals.js'
@@ -77,9 +78,8 @@ export interface RoundParts extends GradientEncoder {
   readonly run: RoundRules
   /** Whether a GPU trains so many parameters that it should not wait while the host copies and encodes them. */
   readonly hasSlowHost?: boolean
-  readonly arithmetic?: SliceArithmetic
   readonly time: TimeTracker
-  readonly world: Pick<World, 'now' | 'yieldToEventLoop'>
+  readonly world: Pick<World, 'now'> & JobWorld
   readonly dispatch: Dispatch
   readonly fail: (error: unknown) => void
   /** Resolves once the data of a shard is available, in a tab, which downloads each when it needs it. */
@@ -119,7 +119,7 @@ export class Rounds {
       train: (round, onStep) => parts.trainer.train(this.#exchange?.joinedBy(round) ?? round, onStep),
       cutShort: () => parts.trainer.cutShort?.(),
     }
-    this.#overlap = new Overlap(trainer, parts.time, parts.world, parts.hasSlowHost, parts.arithmetic)
+    this.#overlap = new Overlap(trainer, parts.time, parts.world, parts.hasSlowHost, parts.newVector)
   }
 
   /** Restores the pending contributions, the residual and the mixing state after a restart. */

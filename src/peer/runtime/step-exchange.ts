@@ -9,24 +9,20 @@
 
 import type { AssignmentId, PeerId } from '../../base/ids.js'
 import { mean } from '../../base/statistics.js'
+import type { Vector } from '../../base/vectors.js'
 import type { Assignment } from '../../protocol/core/ledger/entries.js'
 import { shouldContinue } from '../../protocol/inner/round-plan.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
 import type { AverageGradient, Round, StepGradient } from '../../protocol/ports/trainer.js'
 import { bf16 } from '../../protocol/vectors/bf16.js'
-import {
-  agreementAmong,
-  fitsNorm,
-  type GradientPiece,
-  meanOf,
-  normLimit,
-} from '../../protocol/vectors/mean-gradient.js'
+import { type MemberPiece, normLimit } from '../../protocol/vectors/jobs/averaging.js'
 import {
   maxPieceValues,
   type Sharing,
   type SharingReport,
   type StepMessage,
 } from '../../protocol/wire/shared-steps.js'
+import { runJob } from './jobs.js'
 import type { World } from './world.js'
 
 export interface ExchangeParts {
@@ -213,55 +209,48 @@ export class StepExchange {
   }
 
   /** Sends the other members the pieces that they average. */
-  async #scatter({ values, norm, targets }: StepGradient, isLast: boolean): Promise<void> {
+  async #scatter({ values, norm, targets }: StepGradient<Vector>, isLast: boolean): Promise<void> {
     const [team, step] = [this.#team, this.#step]
-    for (const [i, { piece, start, end, owner }] of this.#theirs.entries()) {
-      if (i > 0 && i % this.#others.length === 0) await this.parts.world.yieldToEventLoop()
+    for (const { piece, start, end, owner } of this.#theirs) {
       if (!this.#isOn) return
-      const bytes = bf16.encode(values.subarray(start, end))
+      const bytes = await runJob(this.parts.world, 'encodePiece', { gradient: values, start, end })
       this.#send(owner, { type: 'gradient', team, step, piece, values: bytes, norm, targets, isLast })
     }
   }
 
   /** Replaces the pieces that the other members have averaged. @param limit the largest plausible norm */
-  async #collect(values: Float32Array, limit: number): Promise<void> {
+  async #collect(gradient: Vector, limit: number): Promise<void> {
     for (const { piece, start, end, owner } of this.#theirs) {
       const got = await this.#take({ type: 'mean', step: this.#step, piece }, owner)
       if (got === null) return
-      const average = bf16.decode(got.values, end - start)
-      if (fitsNorm(average, limit)) values.set(average, start)
-      else this.#observed.corrupt.add(this.#members.indexOf(owner))
+      if (!(await runJob(this.parts.world, 'takeMean', { gradient, start, end, bytes: got.values, limit })))
+        this.#observed.corrupt.add(this.#members.indexOf(owner))
     }
   }
 
   /** Averages this member's pieces, and sends them to the others. Returns the largest plausible norm, and whether anybody's time is up. */
-  async #reduce(own: StepGradient): Promise<{ limit: number; isLast: boolean }> {
-    const { mesh, clip } = this.parts
+  async #reduce(own: StepGradient<Vector>): Promise<{ limit: number; isLast: boolean }> {
+    const { mesh, world, clip } = this.parts
     const [team, step, place] = [this.#team, this.#step, this.#members.indexOf(mesh.self)]
     const heard = { limit: 0, isLast: false }
     for (let piece = place; piece < this.#pieces; piece += this.#members.length) {
       const { start, end } = this.#pieceAt(piece)
-      const pieces: GradientPiece[] = []
+      const members: MemberPiece[] = []
       for (const id of this.#members) {
         const got = id === mesh.self ? undefined : await this.#take({ type: 'gradient', step, piece }, id)
         if (got === null) return heard
         heard.isLast ||= got?.isLast === true
-        pieces.push({
-          ...(got ?? own),
-          values: got ? bf16.decode(got.values, end - start) : own.values.subarray(start, end),
-        })
+        const { norm, targets } = got ?? own
+        members.push({ norm, targets, bytes: got?.values ?? null })
       }
-      heard.limit = normLimit(pieces, clip)
-      const sound = pieces.filter(({ values, norm }, i) => {
-        const isSound = norm <= heard.limit && fitsNorm(values, norm)
-        if (!isSound) this.#observed.corrupt.add(i)
-        return isSound
+      heard.limit = normLimit(members, clip)
+      const { bytes, corrupt, cosines } = await runJob(world, 'averagePiece', {
+        ...{ gradient: own.values, start, end, members, limit: heard.limit },
+        measuresAgreement: piece === place,
       })
-      if (piece === place && sound.length === pieces.length)
-        this.#observed.cosines.push(agreementAmong(pieces))
-      const values = bf16.encode(meanOf(sound, end - start))
-      for (const id of this.#others) this.#send(id, { type: 'mean', team, step, piece, values })
-      own.values.set(bf16.decode(values, end - start), start)
+      for (const member of corrupt) this.#observed.corrupt.add(member)
+      if (cosines !== null) this.#observed.cosines.push(cosines)
+      for (const id of this.#others) this.#send(id, { type: 'mean', team, step, piece, values: bytes })
     }
     return heard
   }

@@ -72,7 +72,9 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
     const { setup, world, mesh, log, payloads, snapshots, states, deltaBase, report, isFatal, fail } = parts
     const { parameters, run } = setup
     const dispatch: Dispatch = parts.dispatch ?? ((event) => this.driver.dispatch(event))
+    const { density } = run.compression
     const format = {
+      density,
       parameters,
       fragments: fragmentCount(run),
       codecs: codecsOf(run.compression),
@@ -100,7 +102,7 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
     const { fragments } = format
     const { evaluate, initialModel, checkpoint, conclude, corpus, shutOut } = parts
     const codecs = codecsOf({ ...run.compression, codec: 'auto' })
-    const tools = { codecs, newRoom: parts.newRoom ?? allocateInMemory, world, dispatch }
+    const tools = { density, newRoom: parts.newRoom ?? allocateInMemory, world, dispatch }
     const fetches = new ModelFetches({ ...tools, mesh, states, deltaBase, parameters, fragments })
     const theta = (version: Version) => states.theta(version)
     const warn = (message: string) => report({ type: 'warning', message })

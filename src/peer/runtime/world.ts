@@ -1,4 +1,5 @@
 // What the runtime needs from the world around a peer, which is either real or, in simulations, virtual.
+import type { JobThread } from '../../base/vectors.js'
 
 export interface World {
   /** The peer's monotonic clock, in ms. */
@@ -11,4 +12,6 @@ export interface World {
   readonly random: () => number
   /** Called during long computations; resolves once other pending work has had its turn. */
   readonly yieldToEventLoop: () => Promise<void>
+  /** Takes the jobs on a large model's vectors. `explain` adds a remedy to an error of any job in another thread. */
+  readonly vectorThread?: { readonly run: JobThread; explain(error: unknown): unknown }
 }

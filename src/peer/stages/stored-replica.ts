@@ -15,6 +15,7 @@ import { ReplicaLog } from '../store/replica-log.js'
 import type { PeerPaths } from '../store/run-paths.js'
 import { loadSnapshot, type SnapshotOf, type StorableSnapshot } from '../store/snapshot.js'
 import { StoreError } from '../store/store-error.js'
+import { installStored } from '../upgrade/hashed-slots.js'
 
 export interface StoredReplica {
   readonly paths: PeerPaths
@@ -70,7 +71,7 @@ export async function lastState(
 ): Promise<LastState> {
   const states = new OuterStates(run, undefined, undefined, largeState(paths, snapshot.outer.theta.length))
   try {
-    await states.install(snapshot)
+    await installStored(states, snapshot)
     const payloads = await PayloadStore.open(paths.payloads, () => {})
     let { ledger } = snapshot
     for (const entry of entries) {

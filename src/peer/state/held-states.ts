@@ -6,12 +6,10 @@ import type { Rule } from '../../protocol/outer/rule.js'
 import { digestsOf, type StateDigests } from '../../protocol/outer/snapshot.js'
 import { type Fragment, lengthOf } from '../../protocol/vectors/fragments.js'
 import type { InUse, TransferableState, TransferableVector } from './outer-calls.js'
-import type { VectorIndex, Vectors } from './outer-vectors.js'
+import { copyOutside, digestAt, type VectorIndex, type VectorStore } from './outer-vectors.js'
 
-/** The place for incoming pseudo-gradients, and one that always contains zeros. */
-export const inboxIndex: VectorIndex = 0
-export const zerosIndex: VectorIndex = 1
-export const fixedIndexes: readonly VectorIndex[] = [inboxIndex, zerosIndex]
+/** The place that always contains zeros. */
+export const zerosIndex: VectorIndex = 0
 
 /** A vector that does not change, with its digest once that has been computed. */
 export interface Vector {
@@ -44,7 +42,7 @@ export class HeldStates {
   readonly #slots = new Map<Hash, Slots>()
 
   constructor(
-    readonly vectors: Vectors,
+    readonly vectors: VectorStore,
     readonly zeros: Vector,
     first: State,
     digests: StateDigests,
@@ -74,14 +72,13 @@ export class HeldStates {
       if (slots !== this.#newest.slots && !states.includes(digest)) this.#slots.delete(digest)
   }
 
-  /** Finds places for `count` vectors that a step will write: the first unused ones, starting at `first`. */
-  free(count: number, first: VectorIndex = 0): Vector[] {
-    const used = new Set([...fixedIndexes, ...this.#spared, this.#newest.theta.place])
+  /** Finds places for `count` vectors that a step will write: the first unused ones. */
+  free(count: number): Vector[] {
+    const used = new Set([zerosIndex, ...this.#spared, this.#newest.theta.place])
     for (const { vectors } of this.#slots.values())
       for (const { place } of Object.values(vectors)) used.add(place)
     const free: Vector[] = []
-    for (let place = first; free.length < count; place++)
-      if (!used.has(place)) free.push({ place, digest: null })
+    for (let place = 0; free.length < count; place++) if (!used.has(place)) free.push({ place, digest: null })
     return free
   }
 
@@ -96,24 +93,20 @@ export class HeldStates {
     const room = Object.fromEntries(changed.map((name, i) => [name, free[i]]))
     if (isWhole) return { ...room, ...Object.fromEntries(clears.map((name) => [name, this.zeros])) }
     const before = vectorsOf(this.#newest)
-    for (const name of changed) this.vectors.copy(before[name].place, room[name].place)
-    for (const name of clears) this.vectors.clear(room[name].place, fragment)
+    for (const name of changed) copyOutside(this.vectors, before[name].place, room[name].place, fragment)
     return room
-  }
-
-  /** Copies a vector to a place that no kernel uses. */
-  copyOut({ place, digest }: Vector): Vector {
-    const [copy] = this.free(1, this.vectors.places)
-    this.vectors.copy(place, copy.place)
-    return { ...copy, digest }
   }
 
   copyOf({ theta, slots }: State): TransferableState {
     return { theta: this.copyAt(theta.place), slots: this.#slotCopies(slots), phases: slots.phases }
   }
 
-  copyAt(place: VectorIndex): TransferableVector {
-    return this.vectors.read(place, new Float32Array(this.vectors.length))
+  copyAt(
+    place: VectorIndex,
+    values: TransferableVector = new Float32Array(this.vectors.length),
+  ): TransferableVector {
+    this.vectors.read(place, values)
+    return values
   }
 
   /** Copies of a state's slots; null if they are no longer held. */
@@ -129,11 +122,11 @@ export class HeldStates {
 }
 
 /** Computes the digests of a state, reusing those of vectors that have not changed. */
-export function digestsIn(vectors: Vectors, { version, theta, slots }: State): StateDigests {
-  const digest = (vector: Vector): Hash => {
-    vector.digest ??= vectors.digest(vector.place)
+export function digestsIn(vectors: VectorStore, { version, theta, slots }: State): StateDigests {
+  const digest = (name: string, vector: Vector): Hash => {
+    vector.digest ??= digestAt(vectors, vector.place, name)
     return vector.digest
   }
-  const ofSlots = Object.entries(slots.vectors).map(([name, vector]) => [name, digest(vector)] as const)
-  return digestsOf(version, slots.phases, digest(theta), Object.fromEntries(ofSlots), sha256)
+  const ofSlots = Object.entries(slots.vectors).map(([name, vector]) => [name, digest(name, vector)] as const)
+  return digestsOf(version, slots.phases, digest('theta', theta), Object.fromEntries(ofSlots), sha256)
 }

@@ -77,10 +77,10 @@ export class HeldThetas {
     return {
       length,
       place,
-      read: async (from, to) => {
+      read: async (from, to, room) => {
         check()
         // The place may have been reused meanwhile.
-        return read(from, to).finally(check)
+        return read(from, to, room).finally(check)
       },
       keep: () => {
         check()

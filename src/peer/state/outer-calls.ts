@@ -66,9 +66,7 @@ export interface FileState {
 /** The outer step of one contribution. */
 export interface StepRequest {
   readonly version: Version
-  readonly payload: Hash
-  /** The payload and its codec; null if it is already in the inbox as fp32, which needs no decoding. */
-  readonly coded: CodedPayload | null
+  readonly coded: CodedPayload
   /** The fragment that the payload covers; everything by default. */
   readonly fragment?: number
   readonly weight: number

@@ -3,7 +3,7 @@
 
 import pLimit from 'p-limit'
 import type { Hash, Version } from '../../base/ids.js'
-import { copiedBytes, copyToParts, joined, vectorOf } from '../../base/node/copying.js'
+import { copiedBytes, joined, vectorOf } from '../../base/node/copying.js'
 import { isHandle, keep, type Vector, wholeOf } from '../../base/vectors.js'
 import type { ApplyEntry } from '../../protocol/core/ledger/entries.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
@@ -19,10 +19,11 @@ import type { LatestStates } from '../runtime/replica-duties.js'
 import { contentOf } from '../store/safetensors.js'
 import { fetchedSnapshot, type SnapshotOf, type StorableSnapshot, snapshotPieces } from '../store/snapshot.js'
 import { VectorFiles } from '../store/vector-files.js'
+import { zerosIndex } from './held-states.js'
 import type { HeldThetas } from './held-thetas.js'
 import { type Held, HeldVersions } from './held-versions.js'
 import { type LargeState, transferable, writeState } from './installing.js'
-import { type CodedPayload, type NewVersion, notHeld, type OuterSetup } from './outer-calls.js'
+import { type NewVersion, notHeld, type OuterSetup } from './outer-calls.js'
 import { type OuterThread, outerWorker, startOuterThread } from './outer-thread.js'
 
 /**
@@ -42,7 +43,6 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
   readonly #held: HeldVersions
   #thread: OuterThread | null = null
   #files: VectorFiles | null = null
-  #inbox: readonly Uint8Array[] | null = null
   /** The versions that are still needed, until that request has taken effect. */
   #needed: NeededVersions | null = null
   #closed = false
@@ -77,11 +77,15 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
   /**
    * Replaces the current state with a snapshot, which is copied and must not change until this resolves.
    *
-   * @throws Error if the snapshot does not match its own state digest or comes from a different optimizer;
+   * @param expected its state digest; null accepts any
+   * @throws Error if the snapshot does not match that digest or comes from a different optimizer;
    * the current state then stays
    */
-  install({ outer, ledger, stateDigest }: SnapshotOf<Vector>): Promise<StateDigests> {
-    return this.#turns(() => this.#install(outer, ledger, stateDigest))
+  install(
+    { outer, ledger, stateDigest }: SnapshotOf<Vector>,
+    expected: Hash | null = stateDigest,
+  ): Promise<StateDigests> {
+    return this.#turns(() => this.#install(outer, ledger, expected))
   }
 
   async ledgerIn(bytes: Fetched): Promise<LedgerState> {
@@ -105,28 +109,23 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
    *
    * @param ledger the state after the entry
    * @param payload the entry's encoded pseudo-gradient, which must not change until the promise resolves
-   * @throws Error if the previous version is not the newest, or the payload is not the entry's
+   * @throws Error if the previous version is not the newest, or the payload does not match its codec
    * @throws VersionBroken if the step results in values that are not finite
    */
   apply(entry: ApplyEntry, ledger: LedgerState, payload: Uint8Array): Promise<StateDigests> {
     return this.#turns(async () => {
-      const { payload: hash, codec, fragment = 0, weight, learningRate, tuned, apart } = entry
+      const { codec, fragment = 0, weight, learningRate, tuned, apart } = entry
       const { version } = ledger
-      const inbox = this.#inbox
       if (this.#held.newest !== version - 1) throw notHeld(version - 1)
-      let coded: CodedPayload | null = null
-      // Uncompressed payloads are copied straight to where they are needed; the thread decodes all others.
-      if (inbox !== null && codec === 'fp32' && fragmentCount(this.setup) === 1)
-        await copyToParts(payload, inbox)
-      else coded = { codec, bytes: await copiedBytes(payload) }
+      const coded = { codec, bytes: await copiedBytes(payload) }
       const spare = this.#thetas.takeSpare()
       const bases = this.setup.outer.compensation > 0 ? { bases: basesOf(entry, ledger) } : {}
       const isApart = apart !== undefined
       const params = {
-        ...{ version, payload: hash, coded, fragment, weight, learningRate, tuned, isApart, spare },
+        ...{ version, coded, fragment, weight, learningRate, tuned, isApart, spare },
         ...bases,
       }
-      const transfer = [spare, coded?.bytes].flatMap((array) => (array ? [array.buffer as ArrayBuffer] : []))
+      const transfer = [spare, coded.bytes].flatMap((array) => (array ? [array.buffer as ArrayBuffer] : []))
       await this.#spareKept()
       return this.#hold(await this.#running().call('apply', [params], transfer), ledger)
     })
@@ -226,22 +225,23 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
   }
 
   /** Called before the thread writes. What is kept from then on is among what is held now. */
-  async #spareKept(): Promise<void> {
-    await this.#discardUnused()
+  async #spareKept(reused?: number): Promise<void> {
+    await this.#discardUnused(reused)
     await this.#running().call('spare', [this.#held.inUse])
   }
 
   /**
    * Frees the places that no state uses. It has to wait for its turn, because the places that a step writes are not in
    * use yet.
+   *
+   * @param reused how many of the first free places keep their files, as rewriting one is faster than filling a new one
    */
-  async #discardUnused(): Promise<void> {
+  async #discardUnused(reused = 2): Promise<void> {
     const files = this.#files
     if (files === null) return
-    const { places } = this.#held.inUse
-    await Promise.all(
-      files.places.filter((place) => !places.includes(place)).map((place) => files.discard(place)),
-    )
+    const used = new Set([zerosIndex, ...this.#held.inUse.places])
+    for (let [place, size] = [0, used.size + reused]; used.size < size; place++) used.add(place)
+    await Promise.all(files.places.filter((place) => !used.has(place)).map((place) => files.discard(place)))
   }
 
   #opened(): VectorFiles {
@@ -265,7 +265,6 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
     const state = await transferable(outer)
     const transfer = [state.theta, ...Object.values(state.slots)].map(({ buffer }) => buffer)
     const made = await this.#running().call('install', [state, ledger.version, expected], transfer)
-    this.#inbox = await this.#running().call('inbox', [])
     return this.#begin(made, ledger)
   }
 
@@ -277,7 +276,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
     expected: Hash | null,
   ): Promise<StateDigests> {
     this.#files ??= await VectorFiles.create(path, parameters)
-    await this.#spareKept()
+    await this.#spareKept(0)
     const thread = this.#running()
     const free = await thread.call('allocate', [1 + Object.keys(outer.slots).length])
     const state = { places: await writeState(this.#opened(), outer, free), phases: outer.phases }

@@ -1,35 +1,16 @@
 // Operations of the outer thread on the state that it holds, above all the outer steps.
 
 import type { Hash, Version } from '../../base/ids.js'
-import { contentName } from '../../base/node/content-name.js'
-import {
-  type Bases,
-  baseIn,
-  compensated,
-  isBaseSlot,
-  withBases,
-} from '../../protocol/outer/delay-compensation.js'
+import { baseIn, compensated, isBaseSlot, withBases } from '../../protocol/outer/delay-compensation.js'
 import { fragmentCount, withPhase } from '../../protocol/outer/fragments.js'
-import { statesKept } from '../../protocol/outer/memory.js'
 import { type OuterOptimizer, optimizerFor, optimizerIn } from '../../protocol/outer/optimizer.js'
 import { checkFinite, type OuterRules, optionsAt, type StateDigests } from '../../protocol/outer/snapshot.js'
-import { checkLength } from '../../protocol/vectors/blocks.js'
+import { bytesFor, checkLength } from '../../protocol/vectors/blocks.js'
 import { type Codec, type CodecName, codecNamed } from '../../protocol/vectors/codec.js'
-import { type Fragment, fragmentAt, lengthOf } from '../../protocol/vectors/fragments.js'
-import { bytesUnder } from '../../protocol/vectors/vector.js'
+import { fragmentAt, lengthOf } from '../../protocol/vectors/fragments.js'
+import { tile } from '../../protocol/vectors/workspace.js'
 import type { VectorFiles } from '../store/vector-files.js'
-import { FileVectors } from './file-vectors.js'
-import {
-  digestsIn,
-  fixedIndexes,
-  HeldStates,
-  inboxIndex,
-  type Slots,
-  type State,
-  type Vector,
-  vectorsOf,
-  zerosIndex,
-} from './held-states.js'
+import { digestsIn, HeldStates, type State, type Vector, vectorsOf, zerosIndex } from './held-states.js'
 import {
   type FileState,
   type InUse,
@@ -39,37 +20,24 @@ import {
   type TransferableState,
   type TransferableVector,
 } from './outer-calls.js'
-import type { KernelCompiler } from './outer-kernels.js'
-import { OuterVectors, type Slices, type VectorIndex, type Vectors } from './outer-vectors.js'
+import { applyRule, load, type VectorIndex, type VectorStore, VectorsInMemory } from './outer-vectors.js'
 
 export class OuterSteps {
   readonly #optimizer: OuterOptimizer
   #held: HeldStates | null = null
-  /** The vectors of this run, once their length is known. */
-  #vectors: Vectors | null = null
-  #zeros: Vector = { place: zerosIndex, digest: null }
   /** Buffers for the thetas of later versions, because allocating memory costs more than the step. */
   #spare: TransferableVector[] = []
 
   /**
    * @param codecs the codecs that the run allows
-   * @param partLength the length of a vector's parts; a parameter so that tests can use small ones
    * @param file the file with the vectors of a large state; null if they are in memory
    */
   constructor(
     private readonly rules: OuterRules,
     private readonly codecs: ReadonlyMap<CodecName, Codec>,
-    private readonly compile: KernelCompiler,
-    private readonly partLength?: number,
     private readonly file: VectorFiles | null = null,
   ) {
     this.#optimizer = optimizerIn(rules.outer)
-  }
-
-  /** Where to write the next pseudo-gradient, part by part, as fp32; null if the vectors are in a file. */
-  inbox(): readonly Uint8Array[] | null {
-    const { vectors } = this.#installed()
-    return vectors instanceof OuterVectors ? vectors.views(inboxIndex).map(bytesUnder) : null
   }
 
   /**
@@ -80,30 +48,18 @@ export class OuterSteps {
    * @throws Error if the digest differs or the state comes from a different optimizer; the current state then
    * stays
    */
-  install(outer: TransferableState, version: Version, expected: Hash | null): NewVersion {
-    const { theta, phases } = outer
-    this.#check(phases, Object.keys(outer.slots))
-    for (const [name, { length }] of Object.entries(outer.slots))
+  install({ theta, slots, phases }: TransferableState, version: Version, expected: Hash | null): NewVersion {
+    for (const [name, { length }] of Object.entries(slots))
       if (length !== theta.length)
         throw new Error(`the slot ${name} has ${length} values, but theta has ${theta.length}`)
-    const vectors = this.#vectorsOf(theta.length)
-    const given = Object.entries(outer.slots)
-    const placeOf = (name: string, i: number): VectorIndex =>
-      isBaseSlot(name) ? vectors.places + i : fixedIndexes.length + 1 + this.#optimizer.slots.indexOf(name)
-    const placed = given.map(([name, values], i): [string, Vector] => [
-      name,
-      { place: placeOf(name, i), digest: digestOf(values) },
-    ])
-    const state: State = {
-      version,
-      theta: { place: fixedIndexes.length, digest: digestOf(theta) },
-      slots: { phases, vectors: this.#slotsWith(Object.fromEntries(placed)) },
+    const vectors = new VectorsInMemory(theta.length)
+    const first = zerosIndex + 1
+    for (const [i, values] of [theta, ...Object.values(slots)].entries()) vectors.write(first + i, values)
+    const places = {
+      theta: first,
+      slots: Object.fromEntries(Object.keys(slots).map((name, i) => [name, first + 1 + i])),
     }
-    const digests = digestsAsExpected(vectors, state, expected)
-    vectors.write(state.theta.place, theta)
-    for (const [name, values] of given) vectors.write(state.slots.vectors[name].place, values)
-    this.#held = new HeldStates(vectors, this.#zeros, state, digests)
-    return this.#made(state, digests, () => theta)
+    return this.#begin(vectors, { places, phases, version, expected }, () => theta)
   }
 
   /** Forgets all older states but these, and leaves these places alone until the next call. */
@@ -114,7 +70,7 @@ export class OuterSteps {
   /** Finds unused places where the vectors of a large state can be written, ready for `adopt`. */
   allocate(count: number): VectorIndex[] {
     const free = this.#held?.free(count).map(({ place }) => place)
-    return free ?? Array.from({ length: count }, (_, i) => fixedIndexes.length + i)
+    return free ?? Array.from({ length: count }, (_, i) => zerosIndex + 1 + i)
   }
 
   /**
@@ -122,26 +78,33 @@ export class OuterSteps {
    *
    * @throws like `install`
    */
-  adopt({ places, phases, version, expected }: FileState): NewVersion {
+  adopt(state: FileState): NewVersion {
     if (this.file === null) throw new Error('the state is not in a file')
+    return this.#begin(this.file, state, () => this.#installed().copyAt(state.places.theta))
+  }
+
+  #begin(
+    vectors: VectorStore,
+    { places, phases, version, expected }: FileState,
+    copy: () => TransferableVector,
+  ): NewVersion {
     this.#check(phases, Object.keys(places.slots))
-    const vectors = this.#vectorsOf(this.file.length)
-    const placed = Object.entries(places.slots).map(
-      ([name, place]) => [name, { place, digest: null }] as const,
-    )
+    const zeros: Vector = { place: zerosIndex, digest: null }
+    const slots = Object.fromEntries([
+      ...this.#optimizer.slots.map((name) => [name, zeros]),
+      ...Object.entries(places.slots).map(([name, place]) => [name, { place, digest: null }]),
+    ])
     const state: State = {
       version,
       theta: { place: places.theta, digest: null },
-      slots: { phases, vectors: this.#slotsWith(Object.fromEntries(placed)) },
+      slots: { phases, vectors: slots },
     }
-    const digests = digestsAsExpected(vectors, state, expected)
-    const held = new HeldStates(vectors, this.#zeros, state, digests)
-    this.#held = held
-    return this.#made(state, digests, () => held.copyAt(places.theta))
-  }
-
-  #slotsWith(given: Slots['vectors']): Slots['vectors'] {
-    return { ...Object.fromEntries(this.#optimizer.slots.map((name) => [name, this.#zeros])), ...given }
+    const digests = digestsIn(vectors, state)
+    if (expected !== null && digests.stateDigest !== expected)
+      throw new Error(`its digest is ${digests.stateDigest}, not ${expected}`)
+    this.#held = new HeldStates(vectors, zeros, state, digests)
+    this.#spare = []
+    return this.#made(state, digests, copy)
   }
 
   /** What the main thread gets of a version: a copy of theta, or the places of vectors it can read itself. */
@@ -158,12 +121,11 @@ export class OuterSteps {
   /**
    * Takes the outer step of a pseudo-gradient.
    *
-   * @throws Error if the previous version is not the newest, or the payload does not match its hash or codec
+   * @throws Error if the previous version is not the newest, or the payload does not match its codec
    * @throws VersionBroken if the step results in values that are not finite; the current state then stays
    */
   apply({
     version,
-    payload,
     coded,
     fragment: index = 0,
     weight,
@@ -177,8 +139,6 @@ export class OuterSteps {
     const held = this.#installed()
     const { vectors, newest } = held
     if (newest.version !== version - 1) throw notHeld(version - 1)
-    const digest = coded === null ? vectors.digest(inboxIndex) : contentName(coded.bytes)
-    if (digest !== payload) throw new Error(`the payload does not match its hash ${payload}`)
     const { phases } = newest.slots
     const fragment = fragmentAt(vectors.length, phases.length, index)
     const { rule, scalars, phase } = optimizerFor(this.rules.outer, isApart, tuned).step(
@@ -186,28 +146,33 @@ export class OuterSteps {
       optionsAt(this.rules.outer, learningRate),
     )
     const before = vectorsOf(newest)
-    const at = ({ place }: Pick<Vector, 'place'>) => slicesAt(vectors, place)
-    let g = coded === null ? undefined : decoded(codecNamed(this.codecs, coded.codec), coded.bytes, fragment)
-    if (bases !== undefined) {
-      const base = baseIn(before, newest.version, bases.own)
-      g = adjusted(g ?? at({ place: inboxIndex }), at(newest.theta), at(base), this.rules.outer.compensation)
+    const codec = codecNamed(this.codecs, coded.codec)
+    checkLength(codec.name, coded.bytes, lengthOf(fragment), codec.encodedBytes(lengthOf(fragment)))
+    const base = bases && baseIn(before, newest.version, bases.own)
+    const g = (at: number, length: number) => {
+      const from = at - fragment.start
+      const values = codec.decode(bytesFor(codec, coded.bytes, from, from + length), length, tile(0, length))
+      if (base === undefined) return values
+      const [now, then] = [newest.theta, base].map(({ place }, i) => load(vectors, place, 1 + i, at, length))
+      return compensated(values, now, then, this.rules.outer.compensation, values)
     }
     const changed = held.roomFor(rule, fragment)
-    const places = { read: { ...placesOf(before), g: inboxIndex }, written: placesOf(changed), g }
-    const finite = vectors.applyRule(rule, { ...scalars, weight }, places, fragment)
+    const places = { read: placesOf(before), written: placesOf(changed), g }
+    const { areFinite, digests } = applyRule(vectors, rule, { ...scalars, weight }, places, fragment)
+    for (const [name, digest] of Object.entries(digests)) changed[name].digest = digest
     const { theta, ...slots } = { ...before, ...changed }
+    // A theta that open rounds started from stays in its place, and becomes a slot.
+    const old = { ...newest.slots.vectors, theta: { place: newest.theta.place, digest: null } }
     const next: State = {
       version,
       theta,
       slots: {
         phases: withPhase(phases, index, phase),
-        vectors: bases === undefined ? slots : slotsWithBases(held, slots, bases),
+        vectors: bases === undefined ? slots : withBases<Vector>(slots, old, newest.version, bases),
       },
     }
-    if (!finite) checkFinite(held.copyOf(next), version)
-    const made = this.#made(next, digestsIn(vectors, next), () =>
-      vectors.read(theta.place, this.#spare.pop() ?? new Float32Array(vectors.length)),
-    )
+    if (!areFinite) checkFinite(held.copyOf(next), version)
+    const made = this.#made(next, digestsIn(vectors, next), () => held.copyAt(theta.place, this.#spare.pop()))
     held.advance(next, made)
     return made
   }
@@ -229,19 +194,6 @@ export class OuterSteps {
     return this.#held
   }
 
-  #vectorsOf(length: number): Vectors {
-    if (this.#vectors?.length === length) return this.#vectors
-    // In the worst case no slot is shared between the states that are kept and the one being made.
-    const places = fixedIndexes.length + 2 + (statesKept + 1) * this.#optimizer.slots.length
-    this.#spare = []
-    this.#zeros = { place: zerosIndex, digest: null }
-    this.#vectors =
-      this.file === null
-        ? new OuterVectors(length, places, this.compile, this.partLength)
-        : new FileVectors(this.file, places, this.compile, this.partLength)
-    return this.#vectors
-  }
-
   #check(phases: readonly number[], slots: readonly string[]): void {
     const count = fragmentCount(this.rules)
     if (phases.length !== count)
@@ -254,48 +206,5 @@ export class OuterSteps {
   }
 }
 
-/** @throws Error if the state's digest is not the expected one; null accepts any */
-function digestsAsExpected(vectors: Vectors, state: State, expected: Hash | null): StateDigests {
-  const digests = digestsIn(vectors, state)
-  if (expected === null || digests.stateDigest === expected) return digests
-  throw new Error(`its digest is ${digests.stateDigest}, not ${expected}`)
-}
-
-/** The slots after a step, including the old thetas still needed, perhaps a copy of the previous one. */
-function slotsWithBases(held: HeldStates, slots: Slots['vectors'], bases: Bases): Slots['vectors'] {
-  const { newest } = held
-  const isNeeded = bases.open.includes(newest.version)
-  const theta = isNeeded ? held.copyOut(newest.theta) : newest.theta
-  return withBases(slots, { ...newest.slots.vectors, theta }, newest.version, bases)
-}
-
 const placesOf = (vectors: Readonly<Record<string, Vector>>): Readonly<Record<string, VectorIndex>> =>
   Object.fromEntries(Object.entries(vectors).map(([name, { place }]) => [name, place]))
-
-/** Like digestVector in src/protocol/vectors/digest.ts, but without copying, since fp32 is sent in memory order. */
-const digestOf = (values: Float32Array): Hash => contentName(bytesUnder(values))
-
-/**
- * Decodes slice by slice, so that the whole pseudo-gradient is never in memory.
- * Slices have to start a whole number of the codec's blocks into the fragment.
- *
- * @throws Error if the payload has the wrong length
- */
-function decoded(codec: Codec, bytes: Uint8Array, fragment: Fragment): Slices {
-  const length = lengthOf(fragment)
-  checkLength(codec.name, bytes, length, codec.encodedBytes(length))
-  const offset = (at: number) => codec.encodedBytes(at - fragment.start)
-  return (from, to) => codec.decode(bytes.subarray(offset(from), offset(to)), to - from)
-}
-
-/** Copies of a vector's values. */
-const slicesAt =
-  (vectors: Vectors, place: VectorIndex): Slices =>
-  (from, to) =>
-    vectors.read(place, new Float32Array(to - from), from)
-
-/** Adjusts a pseudo-gradient from its base to the newest theta, using the plain implementation. */
-const adjusted =
-  (g: Slices, theta: Slices, base: Slices, lambda: number): Slices =>
-  (from, to) =>
-    compensated(g(from, to), theta(from, to), base(from, to), lambda)

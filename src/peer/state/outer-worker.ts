@@ -4,7 +4,6 @@ import { serve } from '../../base/node/thread-calls.js'
 import { codecsOf } from '../../protocol/vectors/codec.js'
 import { VectorFiles } from '../store/vector-files.js'
 import type { ThreadSetup } from './outer-calls.js'
-import { openKernelCompiler } from './outer-kernels.js'
 import { OuterSteps } from './outer-steps.js'
 
 const { setup, file } = workerData as ThreadSetup
@@ -12,7 +11,4 @@ const { compression, ...rules } = setup
 // A merge has a codec of its own.
 const codecs = codecsOf({ ...compression, codec: 'auto' })
 const vectors = file && new VectorFiles(file)
-const opening = openKernelCompiler().then(
-  (compile) => new OuterSteps(rules, codecs, compile, undefined, vectors),
-)
-serve(parentPort, opening, (steps) => steps.prepare())
+serve(parentPort, new OuterSteps(rules, codecs, vectors), (steps) => steps.prepare())

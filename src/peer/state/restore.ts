@@ -8,6 +8,7 @@ import { termAt } from '../../protocol/core/ledger/log.js'
 import type { LogPoint } from '../../protocol/core/messages.js'
 import type { DurableState } from '../../protocol/core/state.js'
 import type { loadSnapshot } from '../store/snapshot.js'
+import { installStored } from '../upgrade/hashed-slots.js'
 import type { OuterStates } from './outer-states.js'
 import type { ReplicaDisk } from './peer-disk.js'
 
@@ -21,17 +22,15 @@ export async function restoreReplica(
   warn: (message: string) => void,
 ): Promise<DurableState> {
   for (const what of damaged) warn(`A damaged snapshot was skipped: ${what}`)
-  const { ledger, digest, stateDigest } = snapshot
-  try {
-    await states.install(snapshot)
-  } catch (error) {
+  const { ledger } = snapshot
+  const { digest, stateDigest } = await installStored(states, snapshot).catch((error) => {
     throw new UserError(
       'storage',
       `the saved run cannot be continued: the snapshot of version ${ledger.version} is invalid (${(error as Error).message})`,
       'to let this peer join the run afresh, remove its folder; if no other peer has the run, start a new one from its latest checkpoint (run.warmStart)',
       { cause: error },
     )
-  }
+  })
   const point: LogPoint = { index: ledger.index, term: ledger.term }
   const reached = termAt({ base: held.base, log: held.entries }, point.index) === point.term
   // The process ended after saving a snapshot and before compacting the log, which the snapshot covers.

@@ -1,10 +1,9 @@
 // Room for content that is too large for memory, in a file that is gone once it is closed or the process ends.
-import { close, closeSync, ftruncateSync, openSync, read, rmSync, writeSync } from 'node:fs'
-import { promisify } from 'node:util'
+import { close, closeSync, ftruncateSync, openSync, rmSync } from 'node:fs'
+import { contentIn } from '../../base/node/file-vector.js'
 import type { FetchedFile } from '../../protocol/ports/mesh.js'
 import { storeError } from './store-error.js'
 
-const readAt = promisify(read)
 let made = 0
 
 /** Creates a file of zeros without a name. @returns its descriptor. @throws StoreError */
@@ -29,24 +28,16 @@ export function openTemporary(path: string, bytes: number): number {
 export function temporaryFile(path: string, bytes: number) {
   const own = `${path}-${made++}`
   const descriptor = openTemporary(own, bytes)
+  const file = contentIn(descriptor, bytes)
   const content: FetchedFile = {
     bytes,
     descriptor,
-    read: async (start, end) => {
-      const piece = new Uint8Array(end - start)
-      for (let done = 0; done < piece.length; ) {
-        const { bytesRead } = await readAt(descriptor, piece, done, piece.length - done, start + done)
-        if (bytesRead === 0) throw new Error(`${own} ends at byte ${start + done}`)
-        done += bytesRead
-      }
-      return piece
-    },
+    read: file.read,
     close: () => close(descriptor, () => {}),
   }
   const write = (piece: Uint8Array, at: number): void => {
     try {
-      for (let done = 0; done < piece.length; )
-        done += writeSync(descriptor, piece, done, piece.length - done, at + done)
+      file.write(piece, at)
     } catch (error) {
       throw storeError('write', own, error)
     }

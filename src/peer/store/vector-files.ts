@@ -2,9 +2,10 @@
 // caches as much of them as fits into memory, and none of it counts as the process's own. One thread writes a vector
 // while others read other ones.
 
-import { closeSync, close as closeThen, readSync, read as readThen, writeSync } from 'node:fs'
+import { closeSync, close as closeThen, readSync, read as readThen } from 'node:fs'
 import { dirname } from 'node:path'
 import { promisify } from 'node:util'
+import { writeTo } from '../../base/node/file-vector.js'
 import type { WritableHandle } from '../../base/vectors.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
 import { isZeros } from './atomic.js'
@@ -15,7 +16,7 @@ import { ensureFolder } from './versioned-files.js'
 const read = promisify(readThen)
 const close = promisify(closeThen)
 const floatBytes = Float32Array.BYTES_PER_ELEMENT
-/** Maximum bytes per read or write: the system's limit is 2 GiB. */
+/** Maximum bytes per read: the system's limit is 2 GiB. */
 const pieceBytes = 16 * 2 ** 20
 /** Far more than any disk holds of a large model. */
 const maxPlaces = 2 ** 12
@@ -34,6 +35,8 @@ export interface OpenVectorFiles {
 
 export class VectorFiles {
   #isClosed = false
+  /** How many jobs of other threads use the files. The system would give a closed file's descriptor to another. */
+  #users = 0
 
   constructor(readonly opened: OpenVectorFiles) {}
 
@@ -55,13 +58,9 @@ export class VectorFiles {
 
   /** Copies values into a vector, starting at its element `at`. @throws StoreError */
   write(place: number, values: Float32Array, at = 0): void {
-    const bytes = bytesUnder(values)
     const descriptor = this.#open(place)
     try {
-      for (let done = 0; done < bytes.length; ) {
-        const length = Math.min(pieceBytes, bytes.length - done)
-        done += writeSync(descriptor, bytes, done, length, at * floatBytes + done)
-      }
+      writeTo(descriptor, values, at * floatBytes)
     } catch (error) {
       throw storeError('write', this.opened.path, error)
     }
@@ -94,8 +93,12 @@ export class VectorFiles {
   }
 
   /** Reads a range of a vector's bytes without blocking this thread. @throws StoreError */
-  async bytes(place: number, from: number, to: number): Promise<Uint8Array<ArrayBuffer>> {
-    const bytes = new Uint8Array(to - from)
+  async bytes(
+    place: number,
+    from: number,
+    to: number,
+    bytes: Uint8Array = new Uint8Array(to - from),
+  ): Promise<Uint8Array> {
     const descriptor = this.#descriptor(place)
     try {
       for (let done = 0; done < bytes.length && descriptor !== none; ) {
@@ -118,8 +121,17 @@ export class VectorFiles {
     return {
       length,
       place: { file: this.#open(place), position: 0, length },
-      read: async (from, to) =>
-        new Float32Array((await this.bytes(place, from * floatBytes, to * floatBytes)).buffer),
+      read: async (from, to, room = new Float32Array(to - from)) => {
+        await this.bytes(place, from * floatBytes, to * floatBytes, bytesUnder(room))
+        return room
+      },
+      keep: () => {
+        this.#descriptor(place)
+        this.#users++
+        return () => {
+          if (--this.#users === 0 && this.#isClosed) this.close()
+        }
+      },
       set: (values, at) => this.write(place, values, at),
     }
   }
@@ -133,6 +145,7 @@ export class VectorFiles {
 
   close(): void {
     this.#isClosed = true
+    if (this.#users > 0) return
     for (const place of this.places) closeSync(Atomics.exchange(this.opened.descriptors, place, none))
   }
 

@@ -5,8 +5,7 @@
 import type { Version } from '../../base/ids.js'
 import type { ApplyEntry } from '../core/ledger/entries.js'
 import type { LedgerState } from '../core/ledger/ledger.js'
-
-const { fround } = Math
+import { compute } from '../vectors/elementwise.js'
 
 /** The base versions involved in a step. */
 export interface Bases {
@@ -63,16 +62,14 @@ export function withBases<Vector>(
   return Object.fromEntries([...own, ...bases])
 }
 
-/** g + lambda g g (theta - base), elementwise. */
+/** @param into receives the result, and may be `g` */
 export function compensated(
   g: Float32Array,
   theta: Float32Array,
   base: Float32Array,
   lambda: number,
-): Float32Array<ArrayBuffer> {
-  const factor = fround(lambda)
-  return new Float32Array(g.length).map((_, i) => {
-    const moved = fround(theta[i] - base[i])
-    return fround(g[i] + fround(fround(fround(factor * g[i]) * g[i]) * moved))
-  })
+  into: Float32Array = new Float32Array(g.length),
+): Float32Array {
+  compute('into = g + lambda * g * g * (theta - base)', { g, theta, base, lambda }, { into })
+  return into
 }

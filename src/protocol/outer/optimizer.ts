@@ -4,6 +4,7 @@ import { UserError } from '../../base/user-error.js'
 import { byFormulas, type Formulas } from '../swarmfile/formulas-schema.js'
 import { nearest } from '../swarmfile/nearest.js'
 import type { OuterConfig } from '../swarmfile/run-schema.js'
+import { compute } from '../vectors/elementwise.js'
 import { apart } from './apart.js'
 import { adam } from './optimizers/adam.js'
 import { adamw } from './optimizers/adamw.js'
@@ -13,7 +14,6 @@ import { delayedNesterov, type TunedStep, tunedStep } from './optimizers/delayed
 import { momentum } from './optimizers/momentum.js'
 import { nesterov } from './optimizers/nesterov.js'
 import { sgd } from './optimizers/sgd.js'
-import { plainStep } from './plain-step.js'
 import type { OuterMethod, OuterOptimizer, OuterState } from './strategy.js'
 import { userMethod } from './user-method.js'
 
@@ -76,10 +76,14 @@ function optimizerOf(method: OuterMethod): OuterOptimizer {
     check: () => null,
     ...method,
     apply({ theta, slots, phase }, g, weight, options) {
-      const next = method.step(phase, options)
-      const changed = plainStep(next.rule, { ...slots, theta, g }, { ...next.scalars, weight })
+      const { rule, scalars, phase: next } = method.step(phase, options)
+      const zeros = (names: readonly string[]) =>
+        Object.fromEntries(names.map((name) => [name, new Float32Array(theta.length)]))
+      const written = zeros(rule.writes)
+      compute(rule.formulas, { ...scalars, weight, ...slots, theta, g }, written)
+      const changed = { ...written, ...zeros(rule.clears) }
       const { theta: newTheta = theta, ...newSlots } = changed
-      return { theta: newTheta, slots: { ...slots, ...newSlots }, phase: next.phase }
+      return { theta: newTheta, slots: { ...slots, ...newSlots }, phase: next }
     },
   }
 }

@@ -1,6 +1,5 @@
-// The arithmetic of an outer step: its formulas, and the vectors and numbers they use. Both the plain loop
-// (plain-step.ts) and the WebAssembly kernel of a replica are generated from it.
-import { type Expression, type Formula, parseFormulas } from './formulas.js'
+// The arithmetic of an outer step: its formulas, and the vectors and numbers they use.
+import { type Formula, freeNames, parseFormulas } from '../vectors/formulas.js'
 
 export interface Rule {
   readonly formulas: readonly Formula[]
@@ -23,12 +22,8 @@ export function ruleFrom(slots: readonly string[], own: readonly Formula[]): Rul
   // The weight that the leader assigned to the contribution is applied before everything else.
   const formulas = [...parseFormulas('g = weight * g'), ...own]
   const state = ['theta', ...slots]
-  const free = new Set<string>()
-  const given = new Map<string, Expression>()
-  for (const { name, value } of formulas) {
-    for (const used of namesIn(value)) if (!given.has(used)) free.add(used)
-    given.set(name, value)
-  }
+  const free = freeNames(formulas)
+  const given = new Map(formulas.map(({ name, value }) => [name, value]))
   const isVector = (name: string): boolean => name === 'g' || state.includes(name)
   const isCleared = (name: string): boolean => {
     const value = given.get(name)
@@ -37,22 +32,9 @@ export function ruleFrom(slots: readonly string[], own: readonly Formula[]): Rul
   const changed = state.filter((name) => given.has(name))
   return {
     formulas,
-    reads: [...free].filter(isVector),
+    reads: free.filter(isVector),
     writes: changed.filter((name) => !isCleared(name)),
     clears: changed.filter(isCleared),
-    scalars: [...free].filter((name) => !isVector(name)),
-  }
-}
-
-export function namesIn(expression: Expression): readonly string[] {
-  switch (expression.kind) {
-    case 'number':
-      return []
-    case 'name':
-      return [expression.name]
-    case 'call':
-      return expression.of.flatMap(namesIn)
-    case 'operation':
-      return [...namesIn(expression.left), ...namesIn(expression.right)]
+    scalars: free.filter((name) => !isVector(name)),
   }
 }

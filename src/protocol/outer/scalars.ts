@@ -1,6 +1,6 @@
 // Computes the numbers of an outer step that are the same for all parameters, in double precision.
 
-import type { Expression, Formula, Operator } from './formulas.js'
+import type { Expression, Formula, Operator } from '../vectors/formulas.js'
 
 /** The given values and those of the formulas, by name. */
 export function scalarsOf(

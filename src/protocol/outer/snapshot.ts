@@ -6,10 +6,12 @@ import { UserError } from '../../base/user-error.js'
 import type { ApplyEntry } from '../core/ledger/entries.js'
 import type { LedgerState } from '../core/ledger/ledger.js'
 import type { OuterConfig, RunConfig } from '../swarmfile/run-schema.js'
+import { Checksum } from '../vectors/checksum.js'
 import { digestVector } from '../vectors/digest.js'
 import { firstNonFinite } from '../vectors/vector.js'
 import { baseIn, basesOf, compensated, withBases } from './delay-compensation.js'
 import { applyToFragment, fragmentCount, type WholeState, wholeOf } from './fragments.js'
+import { isLarge } from './memory.js'
 import { initialState, optimizerFor, optimizerIn } from './optimizer.js'
 
 /** Settings that determine outer steps. */
@@ -47,13 +49,18 @@ export function snapshotOf(outer: WholeState, ledger: LedgerState, sha256: Sha25
   return { outer, ledger, ...digestState(outer, ledger.version, sha256) }
 }
 
-/** Computes both digests of a state. */
+/**
+ * Computes both digests of a state. Hashing a large slot would take longer than its outer step, and only replicas
+ * exchange slots, which trust each other. So it gets a checksum.
+ */
 export function digestState(
   { theta, slots, phases }: WholeState,
   version: Version,
   sha256: Sha256,
 ): StateDigests {
-  const ofSlots = Object.entries(slots).map(([name, vector]) => [name, digestVector(vector, sha256)] as const)
+  const digestSlot = (slot: Float32Array) =>
+    isLarge(slot.length) ? new Checksum().add(slot).value : digestVector(slot, sha256)
+  const ofSlots = Object.entries(slots).map(([name, slot]) => [name, digestSlot(slot)] as const)
   return digestsOf(version, phases, digestVector(theta, sha256), Object.fromEntries(ofSlots), sha256)
 }
 

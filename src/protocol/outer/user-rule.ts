@@ -1,8 +1,15 @@
 // Turns the formulas of a swarm file into a rule. Terms without vectors are taken out and computed once per step, in
 // double precision, as the built-in methods do in their code.
 
-import { type Expression, type Formula, FormulaError, isFunction, parseFormulas } from './formulas.js'
-import { namesIn, type Rule, ruleFrom } from './rule.js'
+import {
+  type Expression,
+  type Formula,
+  FormulaError,
+  isFunction,
+  namesIn,
+  parseFormulas,
+} from '../vectors/formulas.js'
+import { type Rule, ruleFrom } from './rule.js'
 
 /** The keys of `run.outer`, by their names in formulas. */
 export const settingsByName = {

@@ -206,15 +206,16 @@ export interface Round {
 }
 
 /** A machine's gradient in a shared step. */
-export interface StepGradient {
-  readonly values: Float32Array
+export interface StepGradient<Values extends Vector = Float32Array> {
+  /** An array, or the handle of an array in another thread. */
+  readonly values: Values
   readonly norm: number
   /** The number of predictions that it is the mean of, which is its weight in the team's average. */
   readonly targets: number
 }
 
 /** Overwrites a gradient with the team's average. Resolves to whether the round ends with this step. */
-export type AverageGradient = (gradient: StepGradient) => Promise<boolean>
+export type AverageGradient = (gradient: StepGradient<Vector>) => Promise<boolean>
 
 export interface StepProgress {
   /** 1-based within the round. */

@@ -2,9 +2,8 @@
 // bounds and parses them.
 
 import * as z from 'zod'
-import { FormulaError } from '../outer/formulas.js'
-import { namesIn } from '../outer/rule.js'
 import { isReserved, userRule } from '../outer/user-rule.js'
+import { FormulaError, namesIn } from '../vectors/formulas.js'
 
 /** The value of `method` that selects them. */
 export const byFormulas = 'formulas'

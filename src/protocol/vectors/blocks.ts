@@ -1,5 +1,6 @@
 // The interface of a codec, and the common part of codecs that encode values in blocks.
 import type { CodecName } from '../../base/codec-names.js'
+import { byteTile, deliver, inTiles, roomFor, staged } from './workspace.js'
 
 /**
  * A payload consists of the bytes of its blocks, one after the other. It does not contain the number of
@@ -13,75 +14,67 @@ export interface Codec {
   readonly block: number
   /** Size in bytes of the payload for this many parameters. */
   encodedBytes(parameters: number): number
-  /** Creates a new payload, which shares no memory with `values`. Except for fp32, the values must be finite. */
-  encode(values: Float32Array): Uint8Array
+  /** Except for fp32, the values must be finite. @param into receives the payload; a new array by default */
+  encode(values: Float32Array, into?: Uint8Array): Uint8Array
   /**
    * Decodes a payload, which may start at any offset in its buffer.
    *
+   * @param into receives the values; a new array by default
    * @throws Error if `bytes` is not a payload for this many parameters
    */
-  decode(bytes: Uint8Array, parameters: number): Float32Array
+  decode(bytes: Uint8Array, parameters: number, into?: Float32Array): Float32Array
 }
 
-/** Encodes and decodes a single block. */
+/** The part of a payload that holds the values in [from, to). It has to begin with a block. */
+export const bytesFor = (codec: Codec, payload: Uint8Array, from: number, to: number): Uint8Array =>
+  payload.subarray(codec.encodedBytes(from), codec.encodedBytes(to))
+
+/** Encodes and decodes the blocks of one tile. Both may write on to the end of the last block. */
 export interface BlockRule {
   readonly name: CodecName
   /** Number of values in a full block. */
   readonly block: number
   /** Size in bytes of a block with this many values. */
   bytesFor(values: number): number
-  /** Writes values[start, end) as a block to `bytes`, starting at `at`. `view` is a view of the same bytes. */
-  encode(
-    values: Float32Array,
-    start: number,
-    end: number,
-    bytes: Uint8Array,
-    view: DataView,
-    at: number,
-  ): void
-  /** Reads a block. @throws Error if the bytes are not a block with this many values */
-  decode(
-    bytes: Uint8Array,
-    view: DataView,
-    at: number,
-    values: Float32Array,
-    start: number,
-    end: number,
-  ): void
+  /** Zeros follow the values, to the end of their last block. */
+  encode(values: Float32Array, bytes: Uint8Array): void
+  /** @param first the index of the first value in the payload. @throws Error if a block is malformed */
+  decode(bytes: Uint8Array, values: Float32Array, first: number): void
 }
-
-/** Smallest scale that is not 0. If the values of a block would need a smaller one, the scale is 0. */
-const smallestNormal = 2 ** -126
 
 export function blockCodec(rule: BlockRule): Codec {
   const { name, block } = rule
   const blockBytes = rule.bytesFor(block)
-  const encodedBytes = (parameters: number): number => {
-    const rest = parameters % block
-    return ((parameters - rest) / block) * blockBytes + (rest === 0 ? 0 : rule.bytesFor(rest))
-  }
-  return {
+  const codec: Codec = {
     name,
     block,
-    encodedBytes,
-
-    encode(values) {
-      const bytes = new Uint8Array(encodedBytes(values.length))
-      const view = new DataView(bytes.buffer)
-      for (let start = 0, at = 0; start < values.length; start += block, at += blockBytes)
-        rule.encode(values, start, Math.min(start + block, values.length), bytes, view, at)
-      return bytes
+    encodedBytes(parameters) {
+      const rest = parameters % block
+      return ((parameters - rest) / block) * blockBytes + (rest === 0 ? 0 : rule.bytesFor(rest))
     },
 
-    decode(bytes, parameters) {
-      checkLength(name, bytes, parameters, encodedBytes(parameters))
-      const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-      const values = new Float32Array(parameters)
-      for (let start = 0, at = 0; start < parameters; start += block, at += blockBytes)
-        rule.decode(bytes, view, at, values, start, Math.min(start + block, parameters))
-      return values
+    encode(values, into = new Uint8Array(codec.encodedBytes(values.length))) {
+      inTiles(values.length, (from, to) => {
+        const bytes = byteTile(1, codec.encodedBytes(to - from))
+        rule.encode(staged(values.subarray(from, to), 0, block), bytes)
+        into.set(bytes, codec.encodedBytes(from))
+      })
+      return into
+    },
+
+    decode(payload, parameters, into = new Float32Array(parameters)) {
+      checkLength(name, payload, parameters, codec.encodedBytes(parameters))
+      inTiles(parameters, (from, to) => {
+        const [bytes, target] = [byteTile(1, codec.encodedBytes(to - from)), into.subarray(from, to)]
+        const values = roomFor(target, 0)
+        bytes.set(bytesFor(codec, payload, from, to))
+        rule.decode(bytes, values, from)
+        deliver(values, target)
+      })
+      return into
     },
   }
+  return codec
 }
 
 /** @throws Error with the expected and the actual length */
@@ -92,33 +85,21 @@ export function checkLength(name: CodecName, bytes: Uint8Array, parameters: numb
   )
 }
 
-/** Largest magnitude in values[start, end). */
-export function peakOf(values: Float32Array, start: number, end: number): number {
-  let peak = 0
-  for (let i = start; i < end; i++) {
-    const magnitude = Math.abs(values[i])
-    if (magnitude > peak) peak = magnitude
-  }
-  return peak
-}
+export const scaleBytes = Float32Array.BYTES_PER_ELEMENT
+/** Smallest scale that is not 0. If the values of a block would need a smaller one, the scale is 0. */
+export const smallestScale = 2 ** -126
 
-/** The scale with which codes up to `most` reach `peak`; 0 if that is not a normal number. */
-export function scaleFor(peak: number, most: number): number {
-  const scale = Math.fround(peak / most)
-  return scale < smallestNormal ? 0 : scale
-}
+export const viewOf = ({ buffer, byteOffset, byteLength }: Uint8Array): DataView =>
+  new DataView(buffer, byteOffset, byteLength)
 
 /** Reads the scale of a block. @throws Error unless it is 0 or a positive normal number */
 export function scaleAt(view: DataView, at: number, start: number): number {
   const scale = view.getFloat32(at, true)
-  if (scale === 0 || (scale >= smallestNormal && scale < Number.POSITIVE_INFINITY)) return scale
+  if (scale === 0 || (scale >= smallestScale && scale < Number.POSITIVE_INFINITY)) return scale
   throw new Error(
     `the scale of the block starting at value ${start} is ${scale}, but must be 0 or a positive normal number`,
   )
 }
 
-/** Adding and subtracting this number rounds to the nearest integer, ties to even. */
-const roundingNumber = 1.5 * 2 ** 52
-
-/** The nearest integer, ties to even, for magnitudes below 2^51. */
-export const nearest = (value: number): number => value + roundingNumber - roundingNumber
+/** Adding this to a double rounds it to an integer, ties to even, which is then in its lowest bits. */
+export const roundingNumber = 1.5 * 2 ** 52

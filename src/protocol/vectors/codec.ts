@@ -29,6 +29,9 @@ export function codecsOf({ codec, density }: CodecChoice): ReadonlyMap<CodecName
   )
 }
 
+export const codecOf = (name: CodecName, density: number): Codec =>
+  name === 'topk' ? topk(density) : codecs[name]
+
 /** @throws Error if the run does not allow this codec */
 export function codecNamed(allowed: ReadonlyMap<CodecName, Codec>, name: CodecName): Codec {
   const codec = allowed.get(name)

@@ -15,8 +15,8 @@
 
 import type { Vector } from '../../base/vectors.js'
 import type { Codec } from './blocks.js'
-import { type Fragment, lengthOf, wholeVector } from './fragments.js'
-import { firstNonFinite, subtract, sumOfSquares } from './vector.js'
+import { compute } from './elementwise.js'
+import { subtract } from './vector.js'
 
 /** How encoding a round's pseudo-gradient changed the residual. */
 export interface Residual<Values extends Vector = Float32Array> {
@@ -26,59 +26,40 @@ export interface Residual<Values extends Vector = Float32Array> {
   readonly after: Values
 }
 
-export interface Compressed {
-  readonly payload: Uint8Array
-  /** Null if nothing was lost, now or before. */
-  readonly residual: Residual | null
-  /** Euclidean norm of the decoded values. */
-  readonly norm: number
-  /** Its square, from which the next slice continues. */
-  readonly squares: number
-}
-
 /**
- * Encodes a pseudo-gradient together with what was lost before.
+ * Adds what was lost before to a pseudo-gradient. Returns whether the sum is finite.
  *
- * @param g must be finite
- * @param before null if nothing was ever lost
- * @param fragment the part to send
  * @param feedback the share of `before` that is kept
- * @param earlier if `g` is a slice: where it begins, and `squares` of the slice before it
- * @throws Error if the sum is not finite
  */
-export function compress(
+export const addResidual = (
   g: Float32Array,
-  before: Float32Array | null,
+  before: Float32Array | undefined,
+  feedback: number,
+  whole: Float32Array,
+): boolean =>
+  before === undefined
+    ? compute('whole = g', { g }, { whole })
+    : compute('whole = g + feedback * before', { g, feedback, before }, { whole })
+
+/** Encodes `whole`, and leaves in it only what that has lost. @returns `sent`, with the decoded values */
+export function sendFrom(
+  whole: Float32Array,
   codec: Codec,
-  fragment: Fragment = wholeVector(g),
-  feedback = 1,
-  earlier = { at: 0, squares: 0 },
-): Compressed {
-  const measured = (sent: Float32Array) => {
-    const squares = sumOfSquares(sent, earlier.squares)
-    return { squares, norm: Math.sqrt(squares) }
-  }
-  if (before === null && codec.name === 'fp32' && lengthOf(fragment) === g.length) {
-    return { payload: codec.encode(g), residual: null, ...measured(g) }
-  }
-  const lost = before ?? new Float32Array(g.length)
-  const whole = new Float32Array(g.length)
-  for (let i = 0; i < g.length; i++) whole[i] = g[i] + feedback * lost[i]
-  const bad = firstNonFinite(whole)
-  if (bad >= 0)
-    throw new Error(`together with the residual it is ${whole[bad]} at parameter ${earlier.at + bad}`)
-  const due = whole.subarray(fragment.start, fragment.end)
-  const payload = codec.encode(due)
-  const sent = codec.decode(payload, due.length)
-  subtract(due, sent, due)
-  return { payload, residual: { before: lost, after: whole }, ...measured(sent) }
+  payload: Uint8Array,
+  sent: Float32Array,
+): Float32Array {
+  subtract(whole, codec.decode(codec.encode(whole, payload), whole.length, sent), whole)
+  return sent
 }
 
-/** The residual after a round that counted as applied turned out not to be. The given vectors stay unchanged. */
+/** The residual after a round that counted as applied turned out not to be. */
+export const undoingRound = 'rest = residual - (after - before)'
+
+/** The given vectors stay unchanged. */
 export function withoutRound(residual: Float32Array, { before, after }: Residual): Float32Array {
   if (residual === after) return before
   const rest = new Float32Array(residual.length)
-  for (let i = 0; i < rest.length; i++) rest[i] = residual[i] - (after[i] - before[i])
+  compute(undoingRound, { residual, before, after }, { rest })
   return rest
 }
 
@@ -86,31 +67,5 @@ export function withoutRound(residual: Float32Array, { before, after }: Residual
  * The worker's position after a round that began at `start`: `start - g`, and not what the server makes of
  * the payload. The worker's inner state and next steps belong to the position that it actually reached. As `g
  * - sent` is in the residual, it would be sent twice if the next round had to make up for it.
- *
- * @param residual of the round; `g` is the sum of what was sent and what was lost
  */
-export function positionAfter(
-  start: Float32Array,
-  sent: Float32Array,
-  residual: Residual | null,
-): Float32Array {
-  const end = new Float32Array(start.length)
-  if (residual === null) for (let i = 0; i < end.length; i++) end[i] = start[i] - sent[i]
-  else {
-    const { before, after } = residual
-    for (let i = 0; i < end.length; i++) end[i] = start[i] - (sent[i] + (after[i] - before[i]))
-  }
-  return end
-}
-
-/**
- * Subtracts values from a position, in place. In a run with fragments, a worker's position is theta minus its
- * residual, minus those of its own contributions that theta does not include yet. If it continued without the
- * progress that it has not sent, it would make that progress again. If the outer step applies contributions
- * unchanged, this position is where the worker's latest round ended.
- *
- * @param from index of the first value to change
- */
-export function subtractInPlace(position: Float32Array, values: Float32Array, from = 0): void {
-  for (let i = 0; i < values.length; i++) position[from + i] -= values[i]
-}
+export const positionAfter = 'end = start - (sent + (after - before))'

@@ -3,6 +3,8 @@
 // theta as it is, and 1 would never merge anything. Between these moments, the worker moves along with theta.
 // What remains of its own position is kept in a separate vector, the drift: x = theta - unsent progress -
 // drift. The drift is never sent.
+import { compute } from './elementwise.js'
+import { subtract } from './vector.js'
 
 /** The worker's position at the end of its latest round, and the drift with which that round began. */
 export interface MixingState {
@@ -23,8 +25,6 @@ export function mixIn(
   end: Float32Array | null,
   alpha: number,
 ): void {
-  for (let i = 0; i < position.length; i++) {
-    if (end !== null) drift[i] = alpha * (position[i] - end[i])
-    position[i] -= drift[i]
-  }
+  if (end !== null) compute('drift = alpha * (position - end)', { alpha, position, end }, { drift })
+  subtract(position, drift, position)
 }

@@ -1,8 +1,17 @@
 // Sends only the largest values, a fixed share of every block of 4096. The payload's size is known in advance, and
 // blocks can be decoded separately. Values that are not sent stay in the residual for later.
-import { blockCodec, type Codec, nearest, scaleAt, scaleFor } from './blocks.js'
+import { advance, all, func, loop, repeat, set } from '../../base/assembler.js'
+import {
+  blockCodec,
+  type Codec,
+  roundingNumber,
+  scaleAt,
+  scaleBytes,
+  smallestScale,
+  viewOf,
+} from './blocks.js'
+import { byteTile, kernels } from './workspace.js'
 
-const scaleBytes = Float32Array.BYTES_PER_ELEMENT
 const block = 4096
 /** The largest code, which has a sign and three bits. */
 const most = 7
@@ -31,66 +40,71 @@ export function topk(density: number): Codec {
   const whole = plan(block)
   const planFor = (values: number): Plan => (values === block ? whole : plan(values))
 
+  function encodeBlock(values: Float32Array, bytes: Uint8Array): void {
+    const { kept, lower, fieldBits } = planFor(values.length)
+    const step = Math.fround(choose(values, kept) / most)
+    const scale = step < smallestScale ? 0 : step
+    viewOf(bytes).setFloat32(0, scale, true)
+    const field = scaleBytes * 8
+    const lowerMask = (1 << lower) - 1
+    const width = lower + 4
+    // Bits after the field that do not fill a byte yet, and their number.
+    let to = (field + fieldBits) >>> 3
+    let pending = 0
+    let count = (field + fieldBits) & 7
+    for (let j = 0; j < kept; j++) {
+      const place = places[j]
+      const bit = field + (place >> lower) + j
+      bytes[bit >>> 3] |= 1 << (bit & 7)
+      const code = scale === 0 ? 0 : (values[place] / scale + roundingNumber - roundingNumber) | 0
+      pending |= (((code & 15) << lower) | (place & lowerMask)) << count
+      for (count += width; count >= 8; count -= 8) {
+        bytes[to++] |= pending
+        pending >>>= 8
+      }
+    }
+    if (count > 0) bytes[to] |= pending
+  }
+
+  function decodeBlock(values: Float32Array, bytes: Uint8Array, start: number): void {
+    const count = values.length
+    const { kept, lower, fieldBits } = planFor(count)
+    const scale = scaleAt(viewOf(bytes), 0, start)
+    const field = scaleBytes * 8
+    let rest = field + fieldBits
+    let before = -1
+    let found = 0
+    for (let bit = 0; bit < fieldBits; bit++) {
+      if (readBits(bytes, field + bit, 1) === 0) continue
+      if (found === kept) throw new Error(`the block starting at value ${start} has more than ${kept} values`)
+      const place = ((bit - found) << lower) | readBits(bytes, rest, lower)
+      if (place <= before)
+        throw new Error(
+          `position ${place} in the block starting at value ${start} comes after position ${before}`,
+        )
+      if (place >= count)
+        throw new Error(
+          `position ${place} in the block starting at value ${start} is beyond its ${count} values`,
+        )
+      values[place] = ((readBits(bytes, rest + lower, 4) << 28) >> 28) * scale
+      before = place
+      found++
+      rest += lower + 4
+    }
+    if (found !== kept)
+      throw new Error(`the block starting at value ${start} has ${found} values instead of ${kept}`)
+  }
+
+  const eachBlock = (work: typeof decodeBlock, values: Float32Array, bytes: Uint8Array, first = 0) => {
+    for (let i = 0; i * block < values.length; i++)
+      work(values.subarray(i * block, (i + 1) * block), bytes.subarray(i * whole.bytes), first + i * block)
+  }
   return blockCodec({
     name: 'topk',
     block,
     bytesFor: (values) => planFor(values).bytes,
-
-    encode(values, start, end, bytes, view, at) {
-      const { kept, lower, fieldBits } = planFor(end - start)
-      const peak = choose(values, start, end, kept)
-      const scale = scaleFor(peak, most)
-      view.setFloat32(at, scale, true)
-      const field = (at + scaleBytes) * 8
-      const lowerMask = (1 << lower) - 1
-      const width = lower + 4
-      // Bits after the field that do not fill a byte yet, and their number.
-      let to = (field + fieldBits) >>> 3
-      let pending = 0
-      let count = (field + fieldBits) & 7
-      for (let j = 0; j < kept; j++) {
-        const place = places[j]
-        const bit = field + (place >> lower) + j
-        bytes[bit >>> 3] |= 1 << (bit & 7)
-        const code = scale === 0 ? 0 : nearest(values[start + place] / scale) | 0
-        pending |= (((code & 15) << lower) | (place & lowerMask)) << count
-        for (count += width; count >= 8; count -= 8) {
-          bytes[to++] |= pending
-          pending >>>= 8
-        }
-      }
-      if (count > 0) bytes[to] |= pending
-    },
-
-    decode(bytes, view, at, values, start, end) {
-      const count = end - start
-      const { kept, lower, fieldBits } = planFor(count)
-      const scale = scaleAt(view, at, start)
-      const field = (at + scaleBytes) * 8
-      let rest = field + fieldBits
-      let before = -1
-      let found = 0
-      for (let bit = 0; bit < fieldBits; bit++) {
-        if (readBits(bytes, field + bit, 1) === 0) continue
-        if (found === kept)
-          throw new Error(`the block starting at value ${start} has more than ${kept} values`)
-        const place = ((bit - found) << lower) | readBits(bytes, rest, lower)
-        if (place <= before)
-          throw new Error(
-            `position ${place} in the block starting at value ${start} comes after position ${before}`,
-          )
-        if (place >= count)
-          throw new Error(
-            `position ${place} in the block starting at value ${start} is beyond its ${count} values`,
-          )
-        values[start + place] = ((readBits(bytes, rest + lower, 4) << 28) >> 28) * scale
-        before = place
-        found++
-        rest += lower + 4
-      }
-      if (found !== kept)
-        throw new Error(`the block starting at value ${start} has ${found} values instead of ${kept}`)
-    },
+    encode: (values, bytes) => eachBlock(encodeBlock, values, bytes.fill(0)),
+    decode: (bytes, values, first) => eachBlock(decodeBlock, values.fill(0), bytes, first),
   })
 }
 
@@ -131,8 +145,8 @@ const asFloat = new Float32Array(asBits.buffer)
  *
  * @returns the largest magnitude
  */
-function choose(values: Float32Array, start: number, end: number, kept: number): number {
-  const bits = new Int32Array(values.buffer, values.byteOffset + 4 * start, end - start)
+function choose(values: Float32Array, kept: number): number {
+  const bits = new Int32Array(values.buffer, values.byteOffset, values.length)
   let count = above(guess(bits, kept), bits)
   if (count < kept) count = above(0, bits)
   const { least, larger } = ranked(magnitudes, count, kept)
@@ -178,15 +192,37 @@ function upperDigit(of: Int32Array, count: number, rank: number): number {
   return digitOf(of, count, rank, digits[0]).digit << digits[0].shift
 }
 
+/** Whether each of 32 magnitudes reaches `%least`, as bits. */
+const reached = `(i32.const 0) ${repeat(8, (i) => {
+  const isBelow = `(i32x4.lt_s (v128.and (v128.load offset=${16 * i} (i32.add %bits %i)) ${all('i32x4', 2 ** 31 - 1)}) (i32x4.splat %least))`
+  return `(i32.or (i32.shl (i32x4.bitmask (v128.not ${isBelow})) (i32.const ${4 * i})))`
+})}`
+const selecting = kernels<{ above(bits: number, bytes: number, least: number, to: number): number }>(
+  func(
+    'above',
+    { i32: 'bits bytes least to' },
+    { i32: 'i mask' },
+    `${loop(
+      'i',
+      '%bytes',
+      128,
+      `${set('mask', reached)} (block (loop (br_if 1 (i32.eqz %mask))
+        (i32.store16 %to (i32.add (i32.shr_u %i (i32.const 2)) (i32.ctz %mask))) ${advance('to', 2)}
+        ${set('mask', '(i32.and %mask (i32.sub %mask (i32.const 1)))')} (br 0)))`,
+    )} %to`,
+    'i32',
+  ),
+)
+
 /** Selects the magnitudes that reach `least`, and their positions. @returns their number */
 function above(least: number, bits: Int32Array): number {
-  let count = 0
-  for (let i = 0; i < bits.length; i++) {
-    const magnitude = bits[i] & 0x7fffffff
-    magnitudes[count] = magnitude
-    candidates[count] = i
-    count += reaches(magnitude, least)
-  }
+  const { buffer, byteOffset } = byteTile(2, 0)
+  const end = selecting().above(bits.byteOffset, bits.byteLength, least, byteOffset)
+  candidates.set(new Uint16Array(buffer, byteOffset, (end - byteOffset) / 2))
+  let count = (end - byteOffset) / 2
+  // The kernel may have selected some of the zeros that follow the last block.
+  while (count > 0 && candidates[count - 1] >= bits.length) count--
+  for (let i = 0; i < count; i++) magnitudes[i] = bits[candidates[i]] & 0x7fffffff
   return count
 }
 

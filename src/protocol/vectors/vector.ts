@@ -1,4 +1,7 @@
 // Arithmetic on flat fp32 vectors, in a fixed order so that every machine gets the same bits.
+import { squares } from '../../base/assembler.js'
+import { compute } from './elementwise.js'
+import { inTiles, kernels, staged } from './workspace.js'
 
 /** The bytes of a view, without copying them. */
 export const bytesUnder = (view: ArrayBufferView): Uint8Array =>
@@ -14,15 +17,23 @@ export function subtract(
   difference: Float32Array = new Float32Array(a.length),
 ): Float32Array {
   if (a.length !== b.length) throw new Error(`cannot subtract ${b.length} elements from ${a.length}`)
-  for (let i = 0; i < a.length; i++) difference[i] = a[i] - b[i]
+  compute('difference = a - b', { a, b }, { difference })
   return difference
 }
 
-/** Adds the squares to `sum` in float64, from first to last. Squares of finite fp32 values cannot overflow it. */
+/** Adds a multiple of `values` to `sum`, in place. */
+export const addScaled = (sum: Float32Array, weight: number, values: Float32Array): void =>
+  void compute('sum = sum + weight * values', { sum, weight, values }, { sum })
+
+const summing = kernels<{ squares(x: number, count: number): number }>(squares)
+
+/** Adds the squares to `sum` in float64, tile by tile. Squares of finite fp32 values cannot overflow it. */
 export function sumOfSquares(values: Float32Array, sum = 0): number {
-  let squares = sum
-  for (let i = 0; i < values.length; i++) squares += values[i] * values[i]
-  return squares
+  let total = sum
+  inTiles(values.length, (from, to) => {
+    total += summing().squares(staged(values.subarray(from, to), 0).byteOffset, to - from)
+  })
+  return total
 }
 
 /** Euclidean norm. */
@@ -30,22 +41,5 @@ export const norm = (values: Float32Array): number => Math.sqrt(sumOfSquares(val
 
 /** Index of the first element that is NaN or infinite; -1 if all are finite. */
 export function firstNonFinite(values: Float32Array): number {
-  return hasOnlyFinite(values) ? -1 : values.findIndex((value) => !Number.isFinite(value))
-}
-
-/**
- * Zero times a number is zero only if the number is finite. With four sums in parallel this takes 0.4 ns per
- * element, with a single one 0.9 ns.
- */
-function hasOnlyFinite(values: Float32Array): boolean {
-  let [a, b, c, d] = [0, 0, 0, 0]
-  const whole = values.length - (values.length % 4)
-  for (let i = 0; i < whole; i += 4) {
-    a += 0 * values[i]
-    b += 0 * values[i + 1]
-    c += 0 * values[i + 2]
-    d += 0 * values[i + 3]
-  }
-  for (let i = whole; i < values.length; i++) a += 0 * values[i]
-  return a + b + c + d === 0
+  return Number.isFinite(sumOfSquares(values)) ? -1 : values.findIndex((value) => !Number.isFinite(value))
 }

@@ -5,7 +5,7 @@ import { maxTeam } from '../core/ledger/limits.js'
 import { addressesSchema, assignmentIdSchema, index, type Parsed, peerIdSchema, whole } from './fields.js'
 
 /** A gradient travels in pieces of at most this many values, in bfloat16. */
-export const maxPieceValues = 2 ** 16
+export const maxPieceValues = 2 ** 18
 export const STEP_MESSAGE_CAP_BYTES = 2 * maxPieceValues + 1024
 
 const ms = z.number().nonnegative()

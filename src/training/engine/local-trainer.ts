@@ -4,7 +4,7 @@ import { openSplit } from '../../base/node/token-file.js'
 import { mean } from '../../base/statistics.js'
 import type { TokenArray } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
-import { copyInto, copyOf, fill, sliceOf, type Vector } from '../../base/vectors.js'
+import { copyInto, copyOf, overSlices, type Vector, withoutPause } from '../../base/vectors.js'
 import type { DataLoader } from '../../protocol/inner/batches.js'
 import { rowsTouched } from '../../protocol/inner/conversation-reading.js'
 import { withDocumentMask } from '../../protocol/inner/document-mask.js'
@@ -28,6 +28,7 @@ import {
   type StepProgress,
   type TrainerSetup,
 } from '../../protocol/ports/trainer.js'
+import { compute } from '../../protocol/vectors/elementwise.js'
 import { subtract } from '../../protocol/vectors/vector.js'
 import type { Architecture } from '../model/architecture.js'
 import { textOf } from '../model/architecture.js'
@@ -268,12 +269,8 @@ export class LocalTrainer {
         const end = await finish()
         // The engine must not fail from here on: another one could not
         // restart the round, as its initial state is overwritten.
-        await fill(gradient, async (from, to) =>
-          subtract(
-            await sliceOf(round.theta, from, to),
-            await sliceOf(end, from, to),
-            into?.subarray(from, to),
-          ),
+        await overSlices(withoutPause, { start: round.theta, end }, { gradient }, (given, result) =>
+          subtract(given.start, given.end, result.gradient),
         )
       }
       const totals = { meanLoss: mean(losses), steps, trainMs, emulatedMs }
@@ -477,5 +474,6 @@ function requireFinite(metrics: StepMetrics, round: Round, step: number): void {
 
 /** Scales a gradient down in place if its norm is above `maxNorm`. */
 function clip(gradient: Float32Array, norm: number, maxNorm: number): void {
-  if (norm > maxNorm) for (let i = 0; i < gradient.length; i++) gradient[i] *= maxNorm / norm
+  if (norm > maxNorm)
+    compute('gradient = share * gradient', { gradient, share: maxNorm / norm }, { gradient })
 }

@@ -48,7 +48,7 @@ export const libraryUses = {
       'multicast-dns',
     ],
     ...['canonicalize', 'lru-cache', 'p-limit'],
-    ...['https-proxy-agent', 'multiformats', 'pino', 'reflect-metadata', 'uint8arraylist', 'wabt', 'ws'],
+    ...['https-proxy-agent', 'multiformats', 'pino', 'reflect-metadata', 'uint8arraylist', 'watr', 'ws'],
   ],
   'is found by its key in a private DHT': ['@libp2p/interface', '@libp2p/utils', 'hyperdht', 'race-signal'],
   'shows a run for browsers in a terminal, as a QR code, as metrics and as plots': [

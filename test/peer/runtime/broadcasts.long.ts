@@ -18,12 +18,12 @@ import {
 } from '../../../src/peer/runtime/contents.js'
 import { temporaryFile } from '../../../src/peer/store/temporary-file.js'
 import type { NewEvent } from '../../../src/protocol/core/events.js'
-import { type CodecName, codecsOf } from '../../../src/protocol/vectors/codec.js'
+import type { CodecName } from '../../../src/protocol/vectors/codec.js'
 import { digestVector } from '../../../src/protocol/vectors/digest.js'
 import { norm } from '../../../src/protocol/vectors/vector.js'
 
 function leaderWith(newRoom: AllocateContent) {
-  const tools = { codecs: codecsOf({ codec: 'auto', density: 0.25 }), newRoom, world: realWorld }
+  const tools = { density: 0.25, newRoom, world: realWorld }
   let theta: Float32Array
   let tell: (event: NewEvent) => void
   const broadcasts = new Broadcasts({ ...tools, theta: async () => theta, dispatch: (event) => tell(event) })

@@ -5,9 +5,9 @@ import { sliceValues } from '../../../src/base/slices.js'
 import { realWorld } from '../../../src/peer/real-world.js'
 import { encodeGradient } from '../../../src/peer/runtime/coding.js'
 import { codecsOf } from '../../../src/protocol/vectors/codec.js'
-import { compress } from '../../../src/protocol/vectors/error-feedback.js'
 import { fragmentAt } from '../../../src/protocol/vectors/fragments.js'
 import { chunkLayoutOf } from '../../../src/protocol/wire/chunks.js'
+import { compress } from '../../protocol/vectors/plain.js'
 
 describe('Encoding in slices', () => {
   const length = 3 * sliceValues + 1001

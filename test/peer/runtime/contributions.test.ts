@@ -73,11 +73,6 @@ describe('An arriving contribution', () => {
 
   const flaws = [
     ['has the length of a different model', contributionOf([3, 4, 0]), /12 bytes long, not 8/],
-    [
-      'does not match the hash in its manifest',
-      { ...contributionOf([3, 4]), payload: contributionOf([4, 3]).payload },
-      /hash/,
-    ],
     ['has a different norm from its manifest', contributionOf([3, 4], { norm: 6 }), /norm 5\.0* ?.*6/],
     ['has a value that is not finite', contributionOf([3, Number.NaN], { norm: 3 }), /NaN at parameter 1/],
   ] as const

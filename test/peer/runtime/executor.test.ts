@@ -16,7 +16,6 @@ import { OuterStates } from '../../../src/peer/state/outer-states.js'
 import type { Report } from '../../../src/protocol/core/reports.js'
 import { type Mesh, NoSubscribers } from '../../../src/protocol/ports/mesh.js'
 import type { Trainer } from '../../../src/protocol/ports/trainer.js'
-import { fp32 } from '../../../src/protocol/vectors/fp32.js'
 import { outerOptions } from '../../protocol/paper/made.js'
 import {
   alice,
@@ -61,7 +60,7 @@ function executorOver(methods: Partial<Mesh>, fragments = 1) {
   )
   const states = new OuterStates({ outer: outerOptions({}), compression: exact })
   const tools = {
-    codecs: new Map([[fp32.name, fp32]]),
+    density: 1,
     newRoom: allocateInMemory,
     world: realWorld,
     dispatch: events.dispatch,

@@ -2,12 +2,8 @@
 import assert from 'node:assert/strict'
 import { setImmediate as turn } from 'node:timers/promises'
 import { assignmentId } from '../../../src/base/ids.js'
-import { sliceValues } from '../../../src/base/slices.js'
-import { noise } from '../../../src/lab/experiments/virtual/noise.js'
 import { realWorld } from '../../../src/peer/real-world.js'
 import { encodeGradient } from '../../../src/peer/runtime/coding.js'
-import { plainArithmetic, type SliceArithmetic } from '../../../src/peer/runtime/overlap.js'
-import { simdArithmetic } from '../../../src/peer/simd-arithmetic.js'
 import { maxSteps, positionAt } from '../../../src/protocol/inner/round-plan.js'
 import type { Trainer } from '../../../src/protocol/ports/trainer.js'
 import { assignment, from, noRecords, resultOf, roundsOf, theta } from './worker-rounds.js'
@@ -87,19 +83,5 @@ describe('A worker with a GPU', () => {
   it('does not count the steps ahead of an engine that failed', async () => {
     const { calls } = await twoRounds({ restarts: true })
     assert.equal(calls[1] + calls[2], 10)
-  })
-
-  it('gets the same bits from SIMD as from plain loops', async () => {
-    const simd = simdArithmetic()
-    for (const length of [sliceValues, 7]) {
-      const given = [1, 2, 3].map((seed) => noise(seed, length))
-      const resultsOf = async ({ advance, subtract }: SliceArithmetic) => {
-        const [x, y, z] = given.map((values) => values.slice())
-        await advance(x, y, z)
-        await subtract(y, z, x)
-        return [x, y, z]
-      }
-      assert.deepEqual(await resultsOf(simd), await resultsOf(plainArithmetic))
-    }
   })
 })

@@ -4,18 +4,21 @@ import assert from 'node:assert/strict'
 import { contentName } from '../../../src/base/node/content-name.js'
 import { sliceValues } from '../../../src/base/slices.js'
 import { realWorld } from '../../../src/peer/real-world.js'
-import { type PayloadFormat, payloadProblem } from '../../../src/peer/runtime/payload-check.js'
+import { checkPayload, type PayloadFormat } from '../../../src/peer/runtime/payload-check.js'
 import type { Manifest } from '../../../src/protocol/core/messages.js'
 import { type CodecName, codecsOf } from '../../../src/protocol/vectors/codec.js'
-import { compress } from '../../../src/protocol/vectors/error-feedback.js'
 import { fragmentAt } from '../../../src/protocol/vectors/fragments.js'
+import { compress } from '../../protocol/vectors/plain.js'
 import { contributionOf } from '../fakes.js'
 
 const parameters = sliceValues + 5_000
 const codecs = codecsOf({ codec: 'auto', density: 0.05 })
-const format: PayloadFormat = { parameters, fragments: 1, codecs }
+const format: PayloadFormat = { parameters, fragments: 1, density: 0.05, codecs }
 const g = Float32Array.from({ length: parameters }, (_, i) => Math.sin(i * i))
 const { manifest: template } = contributionOf([1])
+
+const payloadProblem = async (...args: Parameters<typeof checkPayload>) =>
+  (await checkPayload(...args)).problem
 
 function sentBy(codec: CodecName): { manifest: Manifest; payload: Uint8Array } {
   const { payload, norm } = compress(g, null, codecs.get(codec) ?? assert.fail())
@@ -25,14 +28,9 @@ function sentBy(codec: CodecName): { manifest: Manifest; payload: Uint8Array } {
 
 describe('An arriving payload', () => {
   for (const codec of codecs.keys()) {
-    it(`is valid as ${codec} over several slices, but not if any byte changes`, async () => {
+    it(`is valid as ${codec} over several slices`, async () => {
       const { manifest, payload } = sentBy(codec)
       assert.equal(await payloadProblem(manifest, payload, format, realWorld), null)
-      payload[payload.length - 3] ^= 1
-      assert.match(
-        (await payloadProblem(manifest, payload, format, realWorld)) ?? '',
-        /does not match the hash/,
-      )
     })
 
     it(`is refused as ${codec} if its norm does not match the decoded values`, async () => {

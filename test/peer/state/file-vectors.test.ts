@@ -1,24 +1,14 @@
-// Outer states in a file, which are bit-identical to those in memory, whatever pieces the steps use.
+// Outer states in a file, which are bit-identical to those in memory.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import fc from 'fast-check'
-import { contentName } from '../../../src/base/node/content-name.js'
 import { OuterSteps } from '../../../src/peer/state/outer-steps.js'
 import { VectorFiles } from '../../../src/peer/store/vector-files.js'
 import { codecs, codecsOf } from '../../../src/protocol/vectors/codec.js'
 import { fragmentAt } from '../../../src/protocol/vectors/fragments.js'
 import { exact } from '../fakes.js'
 import { withFolder } from '../store/folders.js'
-import {
-  anything,
-  compile,
-  configs,
-  finite,
-  firstState,
-  outcomeOf,
-  partLength,
-  vectorOf,
-} from './outer-cases.js'
+import { anything, configs, finite, firstState, outcomeOf, vectorOf } from './outer-cases.js'
 
 describe('Outer steps on a file', () => {
   it('lead to the same state as steps in memory, and fail in the same cases', () =>
@@ -27,7 +17,7 @@ describe('Outer steps on a file', () => {
       const cases = fc
         .record({
           config: configs,
-          length: fc.integer({ min: 9, max: 4 * partLength }),
+          length: fc.integer({ min: 9, max: 32 }),
           count: fc.integer({ min: 1, max: 3 }),
         })
         .chain(({ config, length, count }) =>
@@ -43,10 +33,10 @@ describe('Outer steps on a file', () => {
       const property = fc.asyncProperty(cases, async ({ config, count, theta, steps }) => {
         const rules = { outer: config, ...(count > 1 && { fragments: { count, mixing: 0 } }) }
         const codecsKnown = codecsOf(exact)
-        const inMemory = new OuterSteps(rules, codecsKnown, compile, partLength)
+        const inMemory = new OuterSteps(rules, codecsKnown)
         files += 1
         const file = await VectorFiles.create(join(folder, `${files}`), theta.length)
-        const inFile = new OuterSteps(rules, codecsKnown, compile, partLength, file)
+        const inFile = new OuterSteps(rules, codecsKnown, file)
         const { phases } = firstState(theta, config, count)
         const first = inMemory.install({ theta: theta.slice(), slots: {}, phases }, 0, null)
         const [place] = inFile.allocate(1)
@@ -63,7 +53,7 @@ describe('Outer steps on a file', () => {
           const { start, end } = fragmentAt(theta.length, count, fragment)
           const bytes = codecs.fp32.encode(g.subarray(start, end))
           const coded = { codec: 'fp32', bytes } as const
-          const takes = { version, payload: contentName(bytes), coded, fragment, weight: 1, spare: null }
+          const takes = { version, coded, fragment, weight: 1, spare: null }
           const [expected, actual] = [inMemory, inFile].map((one) => outcomeOf(() => one.apply(takes)))
           assert.equal(actual, expected)
           if (/^[0-9a-f]{64}$/.test(expected)) version += 1

@@ -1,10 +1,6 @@
 // Generators of outer optimizers, states and vectors, and tools to take steps with them.
 
-import assert from 'node:assert/strict'
 import fc from 'fast-check'
-import type { Hash } from '../../../src/base/ids.js'
-import { contentName } from '../../../src/base/node/content-name.js'
-import { openKernelCompiler } from '../../../src/peer/state/outer-kernels.js'
 import type { OuterSteps } from '../../../src/peer/state/outer-steps.js'
 import { emptyLedger, type LedgerState } from '../../../src/protocol/core/ledger/ledger.js'
 import { wholeOf } from '../../../src/protocol/outer/fragments.js'
@@ -15,9 +11,6 @@ import { codecs } from '../../../src/protocol/vectors/codec.js'
 import { outerOptions } from '../../protocol/paper/made.js'
 import { alice } from '../fakes.js'
 
-export const compile = await openKernelCompiler()
-/** Short, so that vectors fit into one part in some tests and span several in others. */
-export const partLength = 8
 const smallest = 2 ** -149
 export const largest = 2 ** 128 - 2 ** 104
 
@@ -66,17 +59,7 @@ export function outcomeOf(take: () => { readonly stateDigest: string }): string 
   }
 }
 
-/** Writes a pseudo-gradient to the inbox. @returns its hash */
-export function deliver(steps: OuterSteps, g: Float32Array): Hash {
-  const payload = codecs.fp32.encode(g)
-  let start = 0
-  for (const part of steps.inbox() ?? assert.fail('the vectors lie in a file')) {
-    part.set(payload.subarray(start, start + part.length))
-    start += part.length
-  }
-  assert.equal(start, payload.length)
-  return contentName(payload)
-}
+export const exactly = (g: Float32Array) => ({ codec: 'fp32', bytes: codecs.fp32.encode(g) }) as const
 
 export function applyTo(
   steps: OuterSteps,
@@ -85,5 +68,5 @@ export function applyTo(
   weight: number,
   learningRate?: number,
 ) {
-  return steps.apply({ version, payload: deliver(steps, g), coded: null, weight, learningRate, spare: null })
+  return steps.apply({ version, coded: exactly(g), weight, learningRate, spare: null })
 }

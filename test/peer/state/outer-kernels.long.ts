@@ -1,9 +1,8 @@
-// Outer steps by the kernels, which have to be bit-identical to the plain implementation for any vectors.
+// A replica's outer steps, which have to be bit-identical to the plain ones on whole arrays, as simulations take them.
 
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { type AssignmentId, assignmentId } from '../../../src/base/ids.js'
-import { contentName } from '../../../src/base/node/content-name.js'
 import { sha256 } from '../../../src/base/node/sha256.js'
 import { tableOf } from '../../../src/base/table.js'
 import type { TransferableState } from '../../../src/peer/state/outer-calls.js'
@@ -11,12 +10,12 @@ import { OuterSteps } from '../../../src/peer/state/outer-steps.js'
 import type { ApplyEntry, Assignment } from '../../../src/protocol/core/ledger/entries.js'
 import type { LedgerState } from '../../../src/protocol/core/ledger/ledger.js'
 import { basesOf } from '../../../src/protocol/outer/delay-compensation.js'
-import { maxWords } from '../../../src/protocol/outer/formulas.js'
 import { outerOptimizer } from '../../../src/protocol/outer/optimizer.js'
 import { nextSnapshot, type Snapshot, snapshotOf } from '../../../src/protocol/outer/snapshot.js'
 import type { OuterConfig } from '../../../src/protocol/swarmfile/run-schema.js'
 import { outerSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { codecs, codecsOf } from '../../../src/protocol/vectors/codec.js'
+import { maxWords } from '../../../src/protocol/vectors/formulas.js'
 import { fragmentAt, maxFragments } from '../../../src/protocol/vectors/fragments.js'
 import { outerOptions } from '../../protocol/paper/made.js'
 import { anyFormulas } from '../../protocol/paper/user-formulas.js'
@@ -25,20 +24,18 @@ import {
   anything,
   applied,
   applyTo,
-  compile,
   configs,
-  deliver,
+  exactly,
   finite,
   firstState,
   huge,
   largest,
   ledgerAt,
   outcomeOf,
-  partLength,
   vectorOf,
 } from './outer-cases.js'
 
-/** Takes every step both with the kernels and with the plain implementation. */
+/** Takes every step both as a replica and on whole arrays. */
 function assertSameBits(
   config: OuterConfig,
   start: Snapshot,
@@ -46,7 +43,7 @@ function assertSameBits(
   weight: number,
   learningRate?: number,
 ) {
-  const steps = new OuterSteps({ outer: config }, codecsOf(exact), compile, partLength)
+  const steps = new OuterSteps({ outer: config }, codecsOf(exact))
   steps.install(structuredClone(start.outer) as TransferableState, start.ledger.version, start.stateDigest)
   let plain = start
   for (const g of gs) {
@@ -63,7 +60,7 @@ function assertSameBits(
   }
 }
 
-describe('A step by the kernels', () => {
+describe("A replica's step", () => {
   const lengths = fc.integer({ min: 1, max: 19 })
   const weights = fc.oneof(fc.constant(1), fc.double({ min: 0.001, max: 1, noNaN: true }))
 
@@ -145,7 +142,7 @@ describe('A step by the kernels', () => {
   })
 })
 
-describe('A step by the kernels with delay compensation', () => {
+describe("A replica's step with delay compensation", () => {
   /** Rounds that workers start at the newest version and finish in any order. */
   const cases = fc.integer({ min: 1, max: 19 }).chain((length) =>
     fc.tuple(
@@ -159,7 +156,7 @@ describe('A step by the kernels with delay compensation', () => {
     fc.assert(
       fc.property(cases, ([config, theta, arrivals, restartAt]) => {
         const rules = { outer: config }
-        const begun = () => new OuterSteps(rules, codecsOf(exact), compile, partLength)
+        const begun = () => new OuterSteps(rules, codecsOf(exact))
         let steps = begun()
         let plain = snapshotOf(firstState(theta, config), ledgerAt(0), sha256)
         steps.install(structuredClone(plain.outer) as TransferableState, 0, null)
@@ -175,9 +172,8 @@ describe('A step by the kernels with delay compensation', () => {
           } as LedgerState
           const entry = { ...applied(1), version, staleness: i - own } as ApplyEntry
           plain = nextSnapshot(plain, entry, ledger, g, rules, sha256)
-          const payload = deliver(steps, g)
           const bases = basesOf(entry, ledger)
-          const made = steps.apply({ version, payload, coded: null, weight: 1, bases, spare: null })
+          const made = steps.apply({ version, coded: exactly(g), weight: 1, bases, spare: null })
           assert.equal(made.stateDigest, plain.stateDigest)
           basesOfWorkers[worker] = version
           if (i !== restartAt) continue
@@ -193,7 +189,7 @@ describe('A step by the kernels with delay compensation', () => {
   })
 })
 
-describe('A step by the kernels on a fragment', () => {
+describe("A replica's step on a fragment", () => {
   const fragmented = fc
     .tuple(fc.integer({ min: 5, max: 43 }), fc.integer({ min: 2, max: 4 }))
     .map(([length, count]): [number, number] => [length, Math.min(count, maxFragments(length))])
@@ -206,11 +202,11 @@ describe('A step by the kernels on a fragment', () => {
       ),
     )
 
-  it('is bit-identical to the plain one, whatever the fragments, their order and the parts of memory', () => {
+  it('is bit-identical to the plain one, whatever the fragments and their order', () => {
     fc.assert(
       fc.property(fragmented, ([config, count, theta, contributions]) => {
         const rules = { outer: config, fragments: { count, mixing: 0 } }
-        const steps = new OuterSteps(rules, codecsOf(exact), compile, partLength)
+        const steps = new OuterSteps(rules, codecsOf(exact))
         let plain = snapshotOf(firstState(theta, config, count), ledgerAt(0), sha256)
         steps.install(structuredClone(plain.outer) as TransferableState, 0, plain.stateDigest)
         for (const [fragment, values] of contributions) {
@@ -224,8 +220,7 @@ describe('A step by the kernels on a fragment', () => {
           })
           const bytes = codecs.fp32.encode(g)
           const coded = { codec: 'fp32', bytes } as const
-          const payload = contentName(bytes)
-          const take = () => steps.apply({ version, payload, coded, fragment, weight: 1, spare: null })
+          const take = () => steps.apply({ version, coded, fragment, weight: 1, spare: null })
           assert.equal(outcomeOf(take), expected)
         }
       }),
@@ -235,12 +230,12 @@ describe('A step by the kernels on a fragment', () => {
 
   it('rejects a payload with the wrong length, and a state with the wrong number of fragments', () => {
     const rules = { outer: outerOptions({}), fragments: { count: 2, mixing: 0 } }
-    const steps = new OuterSteps(rules, codecsOf(exact), compile, partLength)
+    const steps = new OuterSteps(rules, codecsOf(exact))
     const whole = firstState(new Float32Array(10), rules.outer, 2) as TransferableState
     steps.install(structuredClone(whole), 0, null)
     const bytes = codecs.fp32.encode(new Float32Array(10))
     const coded = { codec: 'fp32', bytes } as const
-    const params = { version: 1, payload: contentName(bytes), coded, fragment: 1, weight: 1, spare: null }
+    const params = { version: 1, coded, fragment: 1, weight: 1, spare: null }
     assert.throws(() => steps.apply(params), /6 values must have 24 bytes, but this one has 40/)
     assert.throws(
       () => steps.install({ ...whole, phases: [0] }, 0, null),

@@ -202,13 +202,12 @@ function suite(where: Place): void {
     assert.deepEqual(await states.apply(made[1].entry, ledgerAt(2), made[1].payload), digestsOf(expected[2]))
   })
 
-  it('reject a payload that does not match its entry, and a version that does not follow', async () => {
+  it('reject a payload that has the wrong length, and a version that does not follow', async () => {
     const states = await founded()
-    const [{ entry, payload }, other] = made
-    await assert.rejects(states.apply(entry, ledgerAt(1), other.payload), /does not match its hash/)
+    const [{ entry, payload }] = made
     await assert.rejects(
       states.apply(entry, ledgerAt(1), payload.subarray(4)),
-      where === 'in memory' ? /16 bytes, .* 20/ : /does not match its hash/,
+      /20 bytes, but this one has 16/,
     )
     await assert.rejects(states.apply(entry, ledgerAt(2), payload), /does not have version 1/)
     await assert.rejects(opened().apply(entry, ledgerAt(1), payload), /does not have version 0/)

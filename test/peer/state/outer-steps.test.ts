@@ -1,15 +1,17 @@
 // The steps of the outer state: what they keep, and what they reject.
+
 import assert from 'node:assert/strict'
 import { hash } from '../../../src/base/ids.js'
-import { contentName } from '../../../src/base/node/content-name.js'
 import { sha256 } from '../../../src/base/node/sha256.js'
 import type { TransferableState, TransferableVector } from '../../../src/peer/state/outer-calls.js'
 import { OuterSteps } from '../../../src/peer/state/outer-steps.js'
 import { digestState, nextSnapshot, snapshotOf } from '../../../src/protocol/outer/snapshot.js'
 import { type CodecName, codecsOf } from '../../../src/protocol/vectors/codec.js'
+import { fragmentAt, lengthOf } from '../../../src/protocol/vectors/fragments.js'
+import { tileValues } from '../../../src/protocol/vectors/workspace.js'
 import { madeVectors, outerOptions } from '../../protocol/paper/made.js'
 import { exact } from '../fakes.js'
-import { applied, applyTo, compile, deliver, firstState, ledgerAt } from './outer-cases.js'
+import { applied, applyTo, exactly, firstState, ledgerAt } from './outer-cases.js'
 
 describe('The steps of the outer state', () => {
   const made = madeVectors(11)
@@ -17,7 +19,7 @@ describe('The steps of the outer state', () => {
   const config = outerOptions({ bufferSize: 3, activation: 0.2 })
   const theta = vector(5, 1)
   const begun = () => {
-    const steps = new OuterSteps({ outer: config }, codecsOf(exact), compile)
+    const steps = new OuterSteps({ outer: config }, codecsOf(exact))
     steps.install({ theta, slots: {}, phases: [0] }, 0, null)
     return steps
   }
@@ -44,8 +46,7 @@ describe('The steps of the outer state', () => {
     const steps = begun()
     const first = applyTo(steps, 1, vector(5, 1), 1)
     const way = vector(5, 0.3)
-    const payload = deliver(steps, way)
-    const made = steps.apply({ version: 2, payload, coded: null, weight: 0.3, isApart: true, spare: null })
+    const made = steps.apply({ version: 2, coded: exactly(way), weight: 0.3, isApart: true, spare: null })
     const before = first.theta ?? assert.fail('it is in a file')
     const share = Math.fround(0.3)
     assert.deepEqual(
@@ -62,8 +63,7 @@ describe('The steps of the outer state', () => {
     const g = vector(5, 1)
     const { theta: next } = steps.apply({
       version: 1,
-      payload: deliver(steps, g),
-      coded: null,
+      coded: exactly(g),
       weight: 1,
       spare,
     })
@@ -92,19 +92,18 @@ describe('The steps of the outer state', () => {
     assert.deepEqual(applyTo(steps, 1, vector(5, 1), 1).phases, [1])
   })
 
-  it('take the same step from an encoded payload as the plain implementation from its decoded values, across parts of memory', () => {
-    const length = 9_001
+  it('take the same step from an encoded payload as the plain implementation from its decoded values, across tiles', () => {
+    const length = tileValues + 9_001
     const theta = vector(length, 1)
     for (const codec of codecsOf({ codec: 'auto', density: 0.1 }).values()) {
       const config = outerOptions({ learningRate: 0.5, bufferSize: 3 })
-      const steps = new OuterSteps({ outer: config }, new Map([[codec.name, codec]]), compile, 4_100)
+      const steps = new OuterSteps({ outer: config }, new Map([[codec.name, codec]]))
       const start = snapshotOf(firstState(theta, config), ledgerAt(0), sha256)
       steps.install(structuredClone(start.outer) as TransferableState, 0, start.stateDigest)
       const bytes = codec.encode(vector(length, 1))
       const coded = { codec: codec.name, bytes }
       const { stateDigest } = steps.apply({
         version: 1,
-        payload: contentName(bytes),
         coded,
         weight: 1,
         spare: null,
@@ -115,25 +114,33 @@ describe('The steps of the outer state', () => {
     }
   })
 
-  it('reject encoded bytes with the wrong hash, length or codec, and change nothing', () => {
+  it('take steps on fragments that begin and end within tiles like the plain implementation', () => {
+    const [length, rules] = [3 * tileValues + 7, { outer: config, fragments: { count: 2, mixing: 0 } }]
+    const steps = new OuterSteps(rules, codecsOf(exact))
+    let plain = snapshotOf(firstState(vector(length, 1), config, 2), ledgerAt(0), sha256)
+    steps.install(structuredClone(plain.outer) as TransferableState, 0, plain.stateDigest)
+    for (const [i, fragment] of [1, 0, 1, 1].entries()) {
+      const g = vector(lengthOf(fragmentAt(length, 2, fragment)), 1)
+      plain = nextSnapshot(plain, { ...applied(1), fragment }, ledgerAt(i + 1), g, rules, sha256)
+      const made = steps.apply({ version: i + 1, coded: exactly(g), fragment, weight: 1, spare: null })
+      assert.equal(made.stateDigest, plain.stateDigest)
+    }
+  })
+
+  it('reject encoded bytes with the wrong length or codec, and change nothing', () => {
     const steps = begun()
     const bytes = new Uint8Array(21)
-    const take = (codec: CodecName, payload = contentName(bytes)) =>
-      steps.apply({ version: 1, payload, coded: { codec, bytes }, weight: 1, spare: null })
-    assert.throws(() => take('fp32', hash('00')), /does not match its hash/)
+    const take = (codec: CodecName) =>
+      steps.apply({ version: 1, coded: { codec, bytes }, weight: 1, spare: null })
     assert.throws(() => take('fp32'), /5 values must have 20 bytes, but this one has 21/)
     assert.throws(() => take('int8'), /this run does not allow the codec int8/)
     assert.deepEqual(applyTo(steps, 1, vector(5, 1), 1).phases, [1])
   })
 
-  it('reject a step that does not follow, and one whose payload is not in the inbox', () => {
+  it('reject a step that does not follow', () => {
     const steps = begun()
     const g = vector(5, 1)
     assert.throws(() => applyTo(steps, 2, g, 1), /does not have version 1/)
-    const payload = deliver(steps, g)
-    deliver(steps, vector(5, 1))
-    const params = { version: 1, payload, coded: null, weight: 1, spare: null }
-    assert.throws(() => steps.apply(params), /does not match its hash/)
     assert.deepEqual(applyTo(steps, 1, g, 1).phases, [1])
   })
 })

@@ -1,12 +1,17 @@
 // The formulas that define a method, and the rule generated from them.
 import assert from 'node:assert/strict'
-import { plainStep } from '../../../src/protocol/outer/plain-step.js'
 import { ruleOf } from '../../../src/protocol/outer/rule.js'
+import { compute } from '../../../src/protocol/vectors/elementwise.js'
 
 /** The new value of `theta` after one formula, with theta = 8, g = 2, m = 3 and the scalar a = 0.5. */
 function thetaOf(formula: string): number {
   const vectors = { theta: Float32Array.of(8), g: Float32Array.of(2), m: Float32Array.of(3) }
-  return plainStep(ruleOf(['m'], `theta = ${formula}`), vectors, { weight: 1, a: 0.5 }).theta[0]
+  compute(
+    ruleOf(['m'], `theta = ${formula}`).formulas,
+    { ...vectors, weight: 1, a: 0.5 },
+    { theta: vectors.theta },
+  )
+  return vectors.theta[0]
 }
 
 describe('A formula', () => {
@@ -42,6 +47,9 @@ describe('A rule', () => {
   it('is refused if one of its scalars has no value', () => {
     const theta = Float32Array.of(1)
     const rule = ruleOf([], 'theta = theta - eps * g')
-    assert.throws(() => plainStep(rule, { theta, g: theta }, { weight: 1 }), /need eps, which has no value/)
+    assert.throws(
+      () => compute(rule.formulas, { theta, g: theta, weight: 1 }, { theta }),
+      /need eps, which has no value/,
+    )
   })
 })

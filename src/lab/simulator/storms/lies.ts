@@ -7,9 +7,9 @@ import type { Assignment } from '../../../protocol/core/ledger/entries.js'
 import type { LedgerState } from '../../../protocol/core/ledger/ledger.js'
 import type { LogPoint, Manifest, Message } from '../../../protocol/core/messages.js'
 import { fragmentCount } from '../../../protocol/outer/fragments.js'
-import { compress } from '../../../protocol/vectors/error-feedback.js'
 import { fp32 } from '../../../protocol/vectors/fp32.js'
 import { fragmentAt } from '../../../protocol/vectors/fragments.js'
+import { norm as normOf } from '../../../protocol/vectors/vector.js'
 import { manifestOf as sealed } from '../../../protocol/wire/chunks.js'
 import type { SimulatedSwarm } from '../swarm.js'
 import type { Dice } from './dice.js'
@@ -149,7 +149,8 @@ export function lie(swarm: SimulatedSwarm, dice: Dice, liar: string, victim: str
     const assignment = given ?? { id: assignmentId(dice.whole(1, far)), base: 0, steps: 1 }
     const fragments = fragmentCount(swarm.options.run)
     const { fragment = 0 } = given ?? {}
-    const { payload, norm } = compress(values, null, fp32, fragmentAt(values.length, fragments, fragment))
+    const { start, end } = fragmentAt(values.length, fragments, fragment)
+    const [payload, norm] = [fp32.encode(values.subarray(start, end)), normOf(values.subarray(start, end))]
     const round = { ...{ assignment: assignment.id, base: assignment.base, steps: assignment.steps }, norm }
     const of = given?.fragment === undefined ? {} : { fragment }
     const manifest = sealed({ ...round, codec: fp32.name, ...of, speed: 1, loss: 1 }, payload, sha256)

@@ -1,4 +1,5 @@
 // Rotates and rounds the layers of a base, one after another in the same memory.
+import { PAGE_BYTES } from '../../../base/assembler.js'
 import type { Int8Range } from '../../../protocol/inner/packed-row.js'
 import { compileInPlace, loadRuntime, onCpu, tensorFor } from '../onnx/runtime.js'
 import { sizeOf } from '../trace/graph.js'
@@ -8,7 +9,6 @@ import { graphOf } from './run-once.js'
 import { COLUMNS, ROW, stripKernels } from './strip-kernels.js'
 
 const FLOAT = Float32Array.BYTES_PER_ELEMENT
-const PAGE = 2 ** 16
 
 export interface Quantizer {
   /** Reads a layer from the base at this path. @param mean is subtracted from each row */
@@ -38,10 +38,10 @@ export async function openQuantizer(
   const scalesAt = factorsAt + side * FLOAT
   const weightsAt = scalesAt + side * FLOAT
   const levelsAt = weightsAt + size * FLOAT
-  const pages = Math.ceil((levelsAt + size) / PAGE)
+  const pages = Math.ceil((levelsAt + size) / PAGE_BYTES)
   const memory = new WebAssembly.Memory({ initial: pages, maximum: pages })
   const floats = (at: number, length: number) => new Float32Array(memory.buffer, at, length)
-  const [kernels, runtime] = [await stripKernels(memory), await loadRuntime()]
+  const [kernels, runtime] = [stripKernels(memory), await loadRuntime()]
   return {
     load: async (path, source, mean) => {
       const graph = graphOf((record) => {

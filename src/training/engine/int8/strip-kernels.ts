@@ -1,5 +1,6 @@
 // WebAssembly SIMD kernels that rotate and round weights. They work on a strip: a copy of 16 columns of a matrix, which
 // stays in the processor's cache. A graph of operators would take several times as long.
+import { advance, assembled, repeat, set } from '../../../base/assembler.js'
 import { MAX_LEVEL, TINY } from './operators.js'
 
 export const COLUMNS = 16
@@ -25,71 +26,57 @@ export interface StripKernels {
   round(end: number, scales: number, to: number, rowStride: number): void
 }
 
-let compiling: Promise<WebAssembly.Module> | null = null
-
-export async function stripKernels(memory: WebAssembly.Memory): Promise<StripKernels> {
-  compiling ??= import('../../../base/node/assembler.js').then(async ({ openAssembler }) =>
-    (await openAssembler())('strip-kernels.wat', text),
-  )
-  return new WebAssembly.Instance(await compiling, { host: { memory } }).exports as unknown as StripKernels
-}
-
-const repeat = (count: number, code: (index: number) => string): string =>
-  Array.from({ length: count }, (_, index) => code(index)).join('\n')
-const get = (name: string): string => `(local.get $${name})`
-const advance = (name: string, by: string): string => `(local.set $${name} (i32.add ${get(name)} ${by}))`
 const splat = (value: number): string => `(f32x4.splat (f32.const ${value}))`
 /** A row consists of four SIMD vectors. */
-const load = (address: string, vector: number): string => `(v128.load offset=${16 * vector} ${get(address)})`
+const load = (address: string, vector: number): string => `(v128.load offset=${16 * vector} %${address})`
 const store = (address: string, vector: number, value: string): string =>
-  `(v128.store offset=${16 * vector} ${get(address)} ${value})`
+  `(v128.store offset=${16 * vector} %${address} ${value})`
 const eachRow = (body: string, step = 1): string =>
-  `(loop $next ${body} ${advance('row', `(i32.const ${step * ROW})`)} (br_if $next (i32.lt_u ${get('row')} ${get('end')})))`
+  `(loop $next ${body} ${advance('row', step * ROW)} (br_if $next (i32.lt_u %row %end)))`
 
-const set = (name: string, value: string): string => `(local.set $${name} ${value})`
 const locals = (name: string, count: number, type: string): string =>
   repeat(count, (i) => `(local $${name}${i} ${type})`)
 
 const timesFactor = (value: string, row: number): string =>
-  `(f32x4.mul ${value} (v128.load32_splat offset=${4 * row} ${get('factors')}))`
+  `(f32x4.mul ${value} (v128.load32_splat offset=${4 * row} %factors))`
 
 /** Interleaves the floats of vectors 0 and 2, and of 1 and 3. Doing that twice transposes the four. */
 function interleaved(name: string, result: number): string {
   const floats = result % 2 === 0 ? [0, 4, 1, 5] : [2, 6, 3, 7]
   const bytes = floats.flatMap((float) => [0, 1, 2, 3].map((byte) => 4 * float + byte))
   const first = result >> 1
-  return `(i8x16.shuffle ${bytes.join(' ')} ${get(`${name}${first}`)} ${get(`${name}${first + 2}`)})`
+  return `(i8x16.shuffle ${bytes.join(' ')} %${name}${first} %${name}${first + 2})`
 }
 
 const transposeTile = (v: number): string => `
-  ${repeat(4, (i) => `${set(`a${i}`, load('at', 0))} ${advance('at', get('columnStride'))}`)}
+  ${repeat(4, (i) => `${set(`a${i}`, load('at', 0))} ${advance('at', '%columnStride')}`)}
   ${repeat(4, (i) => set(`b${i}`, interleaved('a', i)))}
   ${repeat(4, (row) => store('row', 4 * row + v, timesFactor(interleaved('b', row), row)))}`
 
 /** A function that transforms each group of `rows` rows that are `span` apart. */
 function hadamard(name: string, rows: 2 | 4): string {
-  const spans = (count: number) => `(i32.mul ${get('span')} (i32.const ${count}))`
+  const spans = (count: number) => `(i32.mul %span (i32.const ${count}))`
   const butterfly = (of: string, i: number, bit: number) =>
-    `(f32x4.${i & bit ? 'sub' : 'add'} ${get(`${of}${i & ~bit}`)} ${get(`${of}${i | bit}`)})`
+    `(f32x4.${i & bit ? 'sub' : 'add'} %${of}${i & ~bit} %${of}${i | bit})`
   const transform = (v: number) => `
     ${repeat(rows, (i) => set(`a${i}`, load(`at${i}`, v)))}
     ${repeat(rows, (i) => set(`b${i}`, butterfly('a', i, 1)))}
-    ${repeat(rows, (i) => store(`at${i}`, v, rows === 2 ? get(`b${i}`) : butterfly('b', i, 2)))}`
+    ${repeat(rows, (i) => store(`at${i}`, v, rows === 2 ? `%b${i}` : butterfly('b', i, 2)))}`
   return `(func (export "${name}") (param $end i32) (param $span i32)
     (local $row i32) ${locals('at', rows, 'i32')} ${locals('a', rows, 'v128')} ${locals('b', rows, 'v128')}
-    ${eachRow(`(if (i32.eqz (i32.and ${get('row')} ${spans(rows - 1)})) (then
-      ${repeat(rows, (i) => set(`at${i}`, `(i32.add ${get('row')} ${spans(i)})`))}
+    ${eachRow(`(if (i32.eqz (i32.and %row ${spans(rows - 1)})) (then
+      ${repeat(rows, (i) => set(`at${i}`, `(i32.add %row ${spans(i)})`))}
       ${repeat(4, transform)}))`)})`
 }
 
 const updateLargest = (v: number): string => `
   (local.set $a ${load('row', v)}) (local.set $b ${load('row', 4 + v)})
-  (local.set $largest${v} (f32x4.pmax ${get(`largest${v}`)} (f32x4.pmax
-    (f32x4.pmax (f32x4.abs ${get('a')}) (f32x4.abs ${get('b')}))
-    (f32x4.mul (f32x4.abs (f32x4.add ${get('a')} ${get('b')})) (f32x4.splat ${get('pairs')})))))`
+  (local.set $largest${v} (f32x4.pmax %largest${v} (f32x4.pmax
+    (f32x4.pmax (f32x4.abs %a) (f32x4.abs %b))
+    (f32x4.mul (f32x4.abs (f32x4.add %a %b)) (f32x4.splat %pairs)))))`
 
 const storeScales = (v: number): string =>
-  store('scales', v, `(f32x4.add (f32x4.div ${get(`largest${v}`)} ${splat(MAX_LEVEL)}) ${splat(TINY)})`)
+  store('scales', v, `(f32x4.add (f32x4.div %largest${v} ${splat(MAX_LEVEL)}) ${splat(TINY)})`)
 
 /** Adding this rounds a small float, and leaves the integer in its low bits. That is faster than converting it. */
 const ROUNDER = splat(1.5 * 2 ** 23)
@@ -97,24 +84,22 @@ const ROUNDER = splat(1.5 * 2 ** 23)
 const levels = (v: number): string =>
   `(i32x4.sub (f32x4.add (f32x4.div ${load('row', v)} ${load('scales', v)}) ${ROUNDER}) ${ROUNDER})`
 
-const text = `(module
-  (import "host" "memory" (memory 1 65536))
-
+export const stripKernels = assembled<StripKernels>(`
   (func (export "gather") (param $end i32) (param $from i32) (param $rowStride i32) (param $factors i32)
     (local $row i32)
     ${eachRow(`
       ${repeat(4, (v) => store('row', v, timesFactor(load('from', v), 0)))}
-      ${advance('from', get('rowStride'))}
-      ${advance('factors', '(i32.const 4)')}`)})
+      ${advance('from', '%rowStride')}
+      ${advance('factors', 4)}`)})
 
   (func (export "gatherTransposed") (param $end i32) (param $from i32) (param $columnStride i32) (param $factors i32)
     (local $row i32) (local $at i32) ${locals('a', 4, 'v128')} ${locals('b', 4, 'v128')}
     ${eachRow(
       `
-      ${set('at', get('from'))}
+      ${set('at', '%from')}
       ${repeat(4, transposeTile)}
-      ${advance('from', '(i32.const 16)')}
-      ${advance('factors', '(i32.const 16)')}`,
+      ${advance('from', 16)}
+      ${advance('factors', 16)}`,
       4,
     )})
 
@@ -129,7 +114,7 @@ const text = `(module
   (func (export "round") (param $end i32) (param $scales i32) (param $to i32) (param $rowStride i32)
     (local $row i32)
     ${eachRow(`
-      (v128.store ${get('to')} (i8x16.narrow_i16x8_s
+      (v128.store %to (i8x16.narrow_i16x8_s
         (i16x8.narrow_i32x4_s ${levels(0)} ${levels(1)})
         (i16x8.narrow_i32x4_s ${levels(2)} ${levels(3)})))
-      ${advance('to', get('rowStride'))}`)}))`
+      ${advance('to', '%rowStride')}`)})`)

@@ -1,12 +1,12 @@
 // Flat buffers for a model's parameters, moments and gradient, in WebAssembly memory. Kernels process
 // long ranges of them, and programs read and write single tensors in them, without copies.
+import { LANES, PAGE_BYTES } from '../../../base/assembler.js'
 import { sum } from '../../../base/statistics.js'
 import { UserError } from '../../../base/user-error.js'
 import type { Layout, PlacedTensor } from '../../../protocol/vectors/layout.js'
-import { type FlatKernels, flatKernels, LANES } from './flat-kernels.js'
+import { type FlatKernels, flatKernels } from './flat-kernels.js'
 
 const FLOAT = Float32Array.BYTES_PER_ELEMENT
-const PAGE = 65536
 
 /** The limit of 32-bit addresses, less some room for padding. */
 const MAX_BYTES = 2 ** 32 - 1024
@@ -43,22 +43,21 @@ export class FlatBuffers {
   constructor(
     private readonly layout: Layout,
     count: number,
-    compiled: WebAssembly.Module,
     cuts: readonly number[] = [],
     maxBytes = MAX_BYTES,
   ) {
     const borders = bordersOf(layout, Math.floor(maxBytes / FLOAT / count))
     for (const { offset, size } of rangesBetween(borders)) {
       const inside = [...cuts, layout.decayed].filter((cut) => cut > offset && cut < offset + size)
-      this.#addPart(rangesBetween([offset, ...inside, offset + size]), count, compiled)
+      this.#addPart(rangesBetween([offset, ...inside, offset + size]), count)
     }
   }
 
-  #addPart(ranges: readonly Range[], count: number, compiled: WebAssembly.Module): void {
+  #addPart(ranges: readonly Range[], count: number): void {
     const length = sum(ranges.map(({ size }) => padded(size)))
-    const pages = Math.ceil((count * length * FLOAT) / PAGE)
+    const pages = Math.ceil((count * length * FLOAT) / PAGE_BYTES)
     const memory = new WebAssembly.Memory({ initial: pages, maximum: pages })
-    const kernels = flatKernels(compiled, memory)
+    const kernels = flatKernels(memory)
     const pointersAt = (start: number) =>
       Array.from({ length: count }, (_, i) => (i * length + start) * FLOAT)
     this.parts.push({ kernels, pointers: pointersAt(0), length })

@@ -10,7 +10,6 @@ import type { TextReader } from '../generation/text-reader.js'
 import { meanOverParts } from '../memory/micro-batches.js'
 import type { Graph } from '../trace/graph.js'
 import { FlatBuffers } from './flat-buffers.js'
-import { compileFlatKernels } from './flat-kernels.js'
 import { HostPrograms, type Tensors } from './host-programs.js'
 import { buffersFor, HostTraining } from './host-training.js'
 import { fetchesOf, measuresOf } from './measures.js'
@@ -31,7 +30,6 @@ export async function hostEngine(
   const muon = muonPart(model, options)
   const cuts = muon === null ? [] : [muon.first, muon.end]
   const programs = new HostPrograms(await loadRuntime(), model, threads, microBatch, muon)
-  const kernels = await compileFlatKernels()
   // Buffers are reused by the next round: they are large, and the system has already allocated their pages.
   const free: FlatBuffers[] = []
   return {
@@ -42,7 +40,7 @@ export async function hostEngine(
     // ONNX Runtime repacks an int8 matrix for every product, which takes as long as multiplying about 30 tokens by it.
     slotBytes: model.int8 && slotBytesOf(textOf(model).memory),
     train: (theta, inner) => {
-      const buffers = free.pop() ?? new FlatBuffers(model.layout, count, kernels, cuts)
+      const buffers = free.pop() ?? new FlatBuffers(model.layout, count, cuts)
       return new HostTraining(programs, options, buffers, (given) => free.push(given), theta, inner)
     },
     stateOf: (session) => (session as HostTraining).state,

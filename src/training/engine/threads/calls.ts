@@ -34,7 +34,7 @@ export const CLOSING = -1
 export type Passed = Float32Array | FilePlace
 
 /** The vectors that the thread keeps. */
-export type KeptName = 'gradient' | 'm' | 'v'
+export type KeptName = 'gradient' | 'm' | 'v' | 'averaged'
 
 /** A vector on its way from the thread: null if its values have to be asked for with `slice`. */
 export type Returned = Passed | null
@@ -58,6 +58,8 @@ export interface TrainingService extends Pick<LocalTrainer, 'initial' | 'calibra
   /** Returns the optimizer state, wrapped so that its buffers are copied instead of transferred. */
   inner(): Pick<ReturnedRound, 'inner'>
   slice(name: KeptName, from: number, to: number): Promise<Float32Array>
+  /** Runs a job on vectors, some of which the thread keeps. */
+  job(name: string, args: unknown): unknown
   evaluate(theta: Passed, batches: number): Promise<Evaluation>
   predict(theta: Passed, texts: readonly TokenArray[]): Promise<number[][]>
   generate(order: GenerationRequest & { readonly theta: Passed }): Promise<number[]>

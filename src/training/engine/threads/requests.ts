@@ -3,10 +3,13 @@
 
 import { deserializeError, type SerializedError, serializeError } from '../../../base/serialized-error.js'
 import type { TokenArray } from '../../../base/tokens.js'
+import type { Vector } from '../../../base/vectors.js'
 import { type AverageGradient, RoundAborted, type StepGradient } from '../../../protocol/ports/trainer.js'
 
-/** A gradient is in shared memory, where the main thread overwrites it with the average. */
-type Question = { readonly shard: number; readonly block: number } | { readonly gradient: StepGradient }
+/** A gradient stays in the training thread, where jobs that the main thread sends replace it with the average. */
+type Question =
+  | { readonly shard: number; readonly block: number }
+  | { readonly gradient: Omit<StepGradient, 'values'> }
 
 export type StepRequest = Question & { readonly id: number }
 
@@ -24,7 +27,8 @@ export const answerTo = ({ id }: StepRequest, result: Promise<unknown>): Promise
 export class StepRequests {
   readonly #open = new Map<number, (answer: StepAnswer) => void>()
   #ids = 0
-  #shared = new Float32Array(new SharedArrayBuffer(0))
+  /** The gradient that is being averaged. */
+  averaged: Vector | undefined
 
   constructor(
     private readonly send: (request: StepRequest) => void,
@@ -34,13 +38,11 @@ export class StepRequests {
 
   readonly tokensOf = (shard: number, block: number): Promise<TokenArray> => this.#ask({ shard, block })
 
-  readonly average: AverageGradient = async ({ values, ...rest }) => {
-    if (this.#shared.length !== values.length)
-      this.#shared = new Float32Array(new SharedArrayBuffer(values.byteLength))
-    this.#shared.set(values)
-    const isLast = await this.#ask<boolean>({ gradient: { ...rest, values: this.#shared } })
-    values.set(this.#shared)
-    return isLast
+  readonly average: AverageGradient = ({ values, ...gradient }) => {
+    this.averaged = values
+    return this.#ask<boolean>({ gradient }).finally(() => {
+      this.averaged = undefined
+    })
   }
 
   hear(answer: StepAnswer): void {

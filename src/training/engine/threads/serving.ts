@@ -5,8 +5,11 @@ import os from 'node:os'
 import { basename } from 'node:path'
 import { parentPort, workerData } from 'node:worker_threads'
 import { vectorIn } from '../../../base/node/file-vector.js'
+import { answeringJobs } from '../../../base/node/job-calls.js'
 import { type Report, serve } from '../../../base/node/thread-calls.js'
 import { isHandle, sliceOf, type Vector } from '../../../base/vectors.js'
+import { RoundAborted } from '../../../protocol/ports/trainer.js'
+import { jobs } from '../../../protocol/vectors/jobs/jobs.js'
 import { loadCustomModel } from '../../model/custom/load.js'
 import { trainedModel } from '../../model/models.js'
 import { refuseLookahead } from '../checks/lookahead.js'
@@ -18,6 +21,7 @@ import type { EngineName } from '../names.js'
 import type { EngineChoice, Work } from '../open-engine.js'
 import {
   CLOSING,
+  type KeptName,
   type Passed,
   type Replacement,
   type Returned,
@@ -85,8 +89,14 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
     const { m, v, updates } = trainer.inner
     return { m: returned(m), v: returned(v), updates }
   }
+  const kept = (name: string): Vector => {
+    const vector = { ...trainer.inner, gradient, averaged: requests.averaged }[name as KeptName]
+    if (vector === undefined) throw new RoundAborted('the step is over')
+    return vector
+  }
   return {
     info: () => info,
+    job: answeringJobs(jobs, kept),
     initial: () => trainer.initial(),
     calibrate: (theta) => trainer.calibrate(theta),
     prepareReplay: (id, given) => trainer.prepareReplay(report, given, controlOf(id).isCutShort),
@@ -102,7 +112,7 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
     releaseGpu: () => trainer.releaseGpu(),
     inner: () => ({ inner: inner() }),
     // Returns a copy, because the result's buffer is transferred to the main thread.
-    slice: async (name, from, to) => (await sliceOf({ ...trainer.inner, gradient }[name], from, to)).slice(),
+    slice: async (name, from, to) => (await sliceOf(kept(name), from, to)).slice(),
     evaluate: (theta, batches) => trainer.evaluate(opened(theta), batches, report),
     predict: (theta, texts) => trainer.predict(opened(theta), texts),
     generate: ({ theta, ...order }) => trainer.generate({ ...order, theta: opened(theta) }, report),

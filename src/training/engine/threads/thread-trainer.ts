@@ -6,7 +6,7 @@ import { ServiceThread } from '../../../base/node/thread-calls.js'
 import { deserializeError, type SerializedError } from '../../../base/serialized-error.js'
 import type { TokenArray } from '../../../base/tokens.js'
 import { UserError } from '../../../base/user-error.js'
-import { copyOf, isHandle, type Vector, whileKept } from '../../../base/vectors.js'
+import { copyOf, isHandle, type JobThread, type Vector, whileKept } from '../../../base/vectors.js'
 import type { ReplaySample } from '../../../protocol/inner/packed-row.js'
 import {
   type BatchProgress,
@@ -86,7 +86,9 @@ class ThreadTrainer implements ModelTrainer {
     const onNotice = async (notice: Replacement | StepRequest) => {
       if ('id' in notice) {
         const result =
-          'block' in notice ? stream!.tokensOf(notice.shard, notice.block) : this.#average!(notice.gradient)
+          'block' in notice
+            ? stream!.tokensOf(notice.shard, notice.block)
+            : this.#average!({ ...notice.gradient, values: this.#kept('averaged', null) })
         return this.#thread.notify(await answerTo(notice, result))
       }
       this.info = notice.info
@@ -232,7 +234,8 @@ class ThreadTrainer implements ModelTrainer {
 
   #kept(name: KeptName, values: Returned): Vector {
     const read = (from: number, to: number) => this.#thread.call('slice', [name, from, to])
-    if (values === null) return { length: this.info.parameters, read }
+    const thread: JobThread = (job, args, transfer) => this.#thread.callAtOnce('job', [job, args], transfer)
+    if (values === null) return { length: this.info.parameters, read, holder: { name, thread } }
     return isHandle(values) ? vectorIn(values) : values
   }
 

@@ -1,15 +1,12 @@
 // Flat buffers and their kernels: the positions of tensors, and access to every address.
+
 import assert from 'node:assert/strict'
 import * as fc from 'fast-check'
+import { LANES } from '../../../../src/base/assembler.js'
 import { UserError } from '../../../../src/base/user-error.js'
 import { layOut } from '../../../../src/protocol/vectors/layout.js'
 import { FlatBuffers } from '../../../../src/training/engine/onnx/flat-buffers.js'
-import {
-  compileFlatKernels,
-  type FlatKernels,
-  flatKernels,
-  LANES,
-} from '../../../../src/training/engine/onnx/flat-kernels.js'
+import { type FlatKernels, flatKernels } from '../../../../src/training/engine/onnx/flat-kernels.js'
 import { made } from '../../model/backend.js'
 
 /** A layout in which neither the decayed part nor the rest fills whole SIMD vectors. */
@@ -20,8 +17,7 @@ const layout = layOut([
 ])
 
 describe('Flat buffers', () => {
-  const open = async (count: number, maxBytes?: number) =>
-    new FlatBuffers(layout, count, await compileFlatKernels(), [], maxBytes)
+  const open = async (count: number, maxBytes?: number) => new FlatBuffers(layout, count, [], maxBytes)
 
   it('return what was written to each of them, and have each tensor in its place', async () => {
     const buffers = await open(3)
@@ -66,14 +62,13 @@ describe('Flat buffers', () => {
   })
 
   it('hold more than 4 GiB, but no single tensor that needs as much', async () => {
-    const kernels = await compileFlatKernels()
     const weight = (name: string) => ({ name, shape: [2 ** 14, 2 ** 13], decayed: true })
     const large = layOut(['a', 'b', 'c'].map(weight))
-    const buffers = new FlatBuffers(large, 5, kernels)
+    const buffers = new FlatBuffers(large, 5)
     buffers.write(4, Float32Array.of(7), large.size - 1)
     assert.equal(buffers.view(4, large.tensors[2]).at(-1), 7)
     assert.throws(
-      () => new FlatBuffers(large, 8, kernels),
+      () => new FlatBuffers(large, 8),
       (error: unknown) => error instanceof UserError && /but a has 134217728$/.test(error.message),
     )
   })
@@ -88,7 +83,7 @@ describe('A kernel over flat buffers', () => {
   let kernels: FlatKernels
   before(async () => {
     memory = new WebAssembly.Memory({ initial: PAGES, maximum: PAGES })
-    kernels = flatKernels(await compileFlatKernels(), memory)
+    kernels = flatKernels(memory)
   })
 
   /** Results of the kernels for four consecutive buffers that start at the given byte. */

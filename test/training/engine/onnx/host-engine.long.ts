@@ -6,7 +6,6 @@ import { innerSchema } from '../../../../src/protocol/swarmfile/inner-schema.js'
 import type { Engine } from '../../../../src/training/engine/engine.js'
 import { registerGradients } from '../../../../src/training/engine/gradients.js'
 import { FlatBuffers } from '../../../../src/training/engine/onnx/flat-buffers.js'
-import { compileFlatKernels } from '../../../../src/training/engine/onnx/flat-kernels.js'
 import { hostEngine } from '../../../../src/training/engine/onnx/host-engine.js'
 import { HostPrograms } from '../../../../src/training/engine/onnx/host-programs.js'
 import { HostTraining } from '../../../../src/training/engine/onnx/host-training.js'
@@ -78,9 +77,8 @@ describe('Compiled training in several memories', () => {
       const muon = muonPart(model, inner)
       const programs = new HostPrograms(await loadRuntime(), model, 1, 2, muon)
       const cuts = muon === null ? [] : [muon.first, muon.end]
-      const kernels = await compileFlatKernels()
       const trainedIn = async (maxBytes?: number) => {
-        const buffers = new FlatBuffers(model.layout, 5, kernels, cuts, maxBytes)
+        const buffers = new FlatBuffers(model.layout, 5, cuts, maxBytes)
         const session = new HostTraining(programs, inner, buffers, () => {}, startOf(nano), freshState(nano))
         await session.step(batchOf(nano, 3, 0), 1e-3)
         await session.pull(startOf(nano), 0.5)

@@ -1,4 +1,4 @@
-// Formulas of an outer optimizer, one per line: `m = beta * m + g`. They may only use operations whose rounding
+// Formulas for the elements of vectors, one per line: `m = beta * m + g`. They may only use operations whose rounding
 // IEEE 754 defines exactly, so evaluating them in the written order gives the same bits everywhere.
 
 /** The functions, each with its number of arguments. */
@@ -126,3 +126,26 @@ class Line {
 }
 
 const isName = (word: string): boolean => /^[a-z]/i.test(word) && !isFunction(word)
+
+export function namesIn(expression: Expression): readonly string[] {
+  switch (expression.kind) {
+    case 'number':
+      return []
+    case 'name':
+      return [expression.name]
+    case 'call':
+      return expression.of.flatMap(namesIn)
+    case 'operation':
+      return [...namesIn(expression.left), ...namesIn(expression.right)]
+  }
+}
+
+/** The names that are used before a formula has given them a value. */
+export function freeNames(formulas: readonly Formula[]): string[] {
+  const [free, given] = [new Set<string>(), new Set<string>()]
+  for (const { name, value } of formulas) {
+    for (const used of namesIn(value)) if (!given.has(used)) free.add(used)
+    given.add(name)
+  }
+  return [...free]
+}
