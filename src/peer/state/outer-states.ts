@@ -236,7 +236,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
    *
    * @param reused how many of the first free places keep their files, as rewriting one is faster than filling a new one
    */
-  async #discardUnused(reused = 2): Promise<void> {
+  async #discardUnused(reused = 8): Promise<void> {
     const files = this.#files
     if (files === null) return
     const used = new Set([zerosIndex, ...this.#held.inUse.places])
