@@ -43,8 +43,8 @@ export function storedBy(
   // Two moments, and the residual before and after.
   if (!isLarge(parameters)) return [...common, roundsOf(4)]
   const savesResidual = codecsOf(run.compression).has('topk') || fragmentCount(run) > 1
-  // The versions that are held and the next, one that is being validated, and the residuals.
-  const temporary = thetasKept + 1 + (statesKept + 1) * slots + 1 + rounds
+  // The versions that are held and the next, one that is being validated, the residuals, and two for overlap.
+  const temporary = thetasKept + 1 + (statesKept + 1) * slots + 1 + rounds + (run.inner.overlap ? 2 : 0)
   return [
     ...common,
     roundsOf(savesResidual ? 2 : 0),

@@ -22,7 +22,7 @@ const SLICE_BYTES = 150e6
 /** But those of a short vector add up to no more than a few copies of it. */
 const SLICED = 3
 
-/** Vectors for outer steps: the newest theta, the pseudo-gradient, zeros, and theta in the validating engine. */
+/** Vectors for outer steps: the newest theta, the next one, a spare one, and theta in the validating engine. */
 const OTHERS = 4
 
 /** Size in bytes of the run's state, at most. A peer that is alone holds fewer versions. */
@@ -63,16 +63,15 @@ export function roundBytes(parameters: number): number {
 }
 
 /** The copies of a large model's parameters that each option keeps in memory, beyond `roundVectors`. */
-const COPIES = { overlap: 4, fragmentsOrRoundsAhead: 2, uncompressed: 2 }
+const COPIES = { fragmentsOrRoundsAhead: 2, uncompressed: 2 }
 
 /** Additional bytes for exchanging updates with other peers. They matter only for a large model. */
 export function exchangeBytes(parameters: number, run: RunConfig): number {
   const copies =
-    (run.inner.overlap ? COPIES.overlap : 0) +
     (fragmentCount(run) > 1 || run.roundsAhead > 0 ? COPIES.fragmentsOrRoundsAhead : 0) +
     (run.compression.codec === 'fp32' ? COPIES.uncompressed : 0)
   return isLarge(parameters) ? copies * Float32Array.BYTES_PER_ELEMENT * parameters : 0
 }
 
-/** Additional bytes in shared steps: the gradient in the engine's thread and in the main one, and its pieces in transit. */
-export const sharingBytes = (parameters: number): number => 3 * Float32Array.BYTES_PER_ELEMENT * parameters
+/** Additional bytes in shared steps: the gradient outside the engine, and the pieces of two steps in transit. */
+export const sharingBytes = (parameters: number): number => 2 * Float32Array.BYTES_PER_ELEMENT * parameters

@@ -36,14 +36,14 @@ describe('A peer that needs 4 GB for a model of 100M parameters', () => {
 })
 
 describe("A peer's memory plan", () => {
-  it('counts the copies of a large model that overlap, rounds ahead and uncompressed updates keep', () => {
+  it('counts the copies of a large model that rounds ahead and uncompressed updates keep, and none for overlap', () => {
     const copies = (...set: string[]) => {
       const { run } = readSwarmFile('solo', ['run.model.width=1536', 'run.compression.codec=int4', ...set])
       const model = architectureOf(run.model, { vocabulary: 256 })
       return (besideTrainer(model, run).exchange ?? 0) / (4 * model.layout.size)
     }
     assert.equal(copies(), 0)
-    assert.equal(copies('run.inner.overlap=true'), 4)
+    assert.equal(copies('run.inner.overlap=true'), 0)
     assert.equal(copies('run.roundsAhead=1'), 2)
     assert.equal(copies('run.compression.codec=fp32'), 2)
   })
