@@ -7,7 +7,7 @@ export interface HostCosts {
   readonly callMs: number
 }
 
-const measuredMs = { request: { fixed: 2.3, wholeBatch: 8 }, packing: 37, copyingMillion: 13 }
+const measuredMs = { request: { fixed: 2.3, wholeBatch: 8 }, packing: 37, copyingMillion: 4.5 }
 
 export const hostCosts = (parameters: number): HostCosts => ({
   requestMs: measuredMs.request,

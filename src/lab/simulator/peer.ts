@@ -9,6 +9,7 @@ import type { Role } from '../../protocol/core/ledger/entries.js'
 import { termAt } from '../../protocol/core/ledger/log.js'
 import type { Manifest, Message, Topic } from '../../protocol/core/messages.js'
 import type { DurableState, PeerSetup } from '../../protocol/core/state.js'
+import type { RoundCosts } from '../../protocol/outer/round-costs.js'
 import type { SiteDataset } from '../../protocol/outer/site-shares.js'
 import type { Snapshot } from '../../protocol/outer/snapshot.js'
 import type { StepMessage } from '../../protocol/wire/shared-steps.js'
@@ -40,7 +41,7 @@ export interface Device extends Pace {
   /** By default, a validation is short compared to a round. */
   readonly validationMs?: number
   /** If set, this work and validations share one processor with training, unless that is on a GPU. */
-  readonly overheads?: Readonly<Record<'contributingMs' | 'outerStepMs', number>>
+  readonly overheads?: RoundCosts & { readonly averagingMs?: number }
   /** Set if it trains on a GPU. */
   readonly gpu?: HostCosts
 }

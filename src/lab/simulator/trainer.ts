@@ -48,7 +48,7 @@ export interface TrainerParts {
 export interface SimulatedWorker {
   readonly id: PeerId
   readonly name: string
-  readonly device: Pace & { readonly gpu?: HostCosts }
+  readonly device: Pace & { readonly gpu?: HostCosts; readonly overheads?: { readonly averagingMs?: number } }
   readonly account: Pick<UsageMeter, 'trained'>
   /** Runs `act` immediately, or when the process resumes if it is paused. */
   whenAwake(act: () => void): void
@@ -149,11 +149,14 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
     const control = { isAborted: false, isCutShort: false }
     this.#sharing = control
     const fault = sabotage(peer.name)
-    const average: AverageGradient = ({ values: given, norm, targets }) => {
+    const { averagingMs } = peer.device.overheads ?? {}
+    const average: AverageGradient = async ({ values: given, norm, targets }) => {
       const values = inMemory(given)
       if (fault === 'engine-fails') throw new Error('the engine failed')
       if (fault === 'not-finite') values[0] = Number.NaN
       if (fault === 'too-large') for (const i of values.keys()) values[i] *= 1_000
+      if (averagingMs)
+        await new Promise<void>((resolve) => clock.after(averagingMs, () => peer.whenAwake(resolve)))
       return exchange({ values, norm: fault === 'too-large' ? 1_000 * norm : norm, targets })
     }
     const computed: SharedStepParts['computed'] = async (result) => {

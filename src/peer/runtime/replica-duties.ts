@@ -81,7 +81,7 @@ export type DeltaBase = (name: BulkName) => Promise<Pick<FetchOptions, 'deltaBas
 
 export interface ReplicaParts<Whole> {
   readonly mesh: Pick<Mesh, 'fetchLarge'>
-  readonly world: Pick<World, 'later'>
+  readonly world: Pick<World, 'later' | 'now'>
   readonly log: DurableEntries
   readonly snapshots: DurableSnapshots<Whole>
   readonly states: LatestStates<Whole>
@@ -181,10 +181,13 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
 
   /** Takes an outer step. Returns null if a snapshot has meanwhile replaced the state that it would start from. */
   async #apply({ entry, ledger, donors }: EffectOf<'apply-outer'>, installs: number) {
-    const { contributions, states } = this.parts
+    const { contributions, states, world } = this.parts
     const payload = await contributions.payload(entry.payload, donors)
     await this.#installing
-    return installs === this.#installs ? states.apply(entry, ledger, payload) : null
+    if (installs !== this.#installs) return null
+    const beganAt = world.now()
+    const { digest, stateDigest } = await states.apply(entry, ledger, payload)
+    return { digest, stateDigest, outerStepMs: world.now() - beganAt }
   }
 
   saveSnapshot({ version, ledger }: EffectOf<'save-snapshot'>): void {

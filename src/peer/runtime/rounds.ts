@@ -348,6 +348,7 @@ export class Rounds {
     beganAt: number,
   ) {
     const { id, base, fragment, head, team, stream } = assignment
+    const trainedAt = this.parts.world.now()
     // An earlier contribution for the same assignment was never reported; this one replaces it.
     const before = await this.#residuals.without(this.#pending.get(id)?.residual ?? null)
     if (attempt.aborted) return
@@ -419,6 +420,7 @@ export class Rounds {
     )
     this.parts.dispatch({
       type: 'trained',
+      contributingMs: this.parts.world.now() - trainedAt,
       manifest: this.parts.run.inner?.split ? { ...manifest, busyMs } : manifest,
     })
   }

@@ -92,6 +92,7 @@ export type NewEvent =
   /** An outer step has produced this version. */
   | {
       readonly type: 'outer-applied'
+      readonly outerStepMs?: number
       readonly version: Version
       readonly digest: Hash
       readonly stateDigest: Hash
@@ -136,7 +137,7 @@ export type NewEvent =
   | { readonly type: 'steps-timed'; readonly ms: number }
   | { readonly type: 'download-timed'; readonly from: PeerId; readonly ms: number }
   /** A round is finished and its contribution is durable. */
-  | { readonly type: 'trained'; readonly manifest: Manifest }
+  | { readonly type: 'trained'; readonly manifest: Manifest; readonly contributingMs?: number }
   /** A team's average is encoded. If there was nothing to average, the manifest is the team head's own. */
   | { readonly type: 'aggregated'; readonly manifest: Manifest }
   /** This peer has finished publishing its contribution, successfully or not. */

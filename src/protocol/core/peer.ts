@@ -5,6 +5,7 @@
 // simulator. A crash loses the whole state; the peer then starts again from what its effects had made durable.
 
 import type { PeerId } from '../../base/ids.js'
+import { type RoundCosts, withMeasurement } from '../outer/round-costs.js'
 import { onCopyFetched } from './apart/branch.js'
 import { onApartFailed, onTrainedApart, restoreApart } from './apart/training.js'
 import { onMessage } from './dispatch.js'
@@ -98,6 +99,7 @@ export function createPeer(setup: PeerSetup): PeerState {
     restored: [],
     replica: held === null ? null : createReplica(held),
     installing: false,
+    costs: {},
     worker: {
       now: { phase: 'idle' },
       base: 0,
@@ -220,6 +222,7 @@ function handleEvent(ctx: StepContext, event: PeerEvent): void {
     case 'pull-failed':
       return onPullEnded(ctx, event.manifest)
     case 'outer-applied':
+      noteCost(ctx, 'outerStepMs', event.outerStepMs)
       if (!onOuterApplied(ctx, event.version, event.digest, event.stateDigest)) return
       announceVersion(ctx, event.version)
       reportDigestMismatch(ctx, event.version)
@@ -261,6 +264,7 @@ function handleEvent(ctx: StepContext, event: PeerEvent): void {
       onUploadTimed(ctx, event.from, event.ms)
       return resplit(ctx)
     case 'trained':
+      noteCost(ctx, 'contributingMs', event.contributingMs)
       return onTrained(ctx, event.manifest)
     case 'aggregated':
       return onAggregated(ctx, event.manifest)
@@ -382,4 +386,8 @@ function onTimer(ctx: StepContext, name: TimerName): void {
     default:
       return name satisfies never
   }
+}
+
+function noteCost(ctx: StepContext, cost: keyof RoundCosts, ms: number | undefined): void {
+  if (ms !== undefined) change(ctx, { costs: withMeasurement(ctx.state.costs, cost, ms) })
 }

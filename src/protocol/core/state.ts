@@ -8,6 +8,7 @@ import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Generation, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
 import type { Table } from '../../base/table.js'
 import type { Transfer } from '../outer/compression.js'
+import type { MeasuredCosts } from '../outer/round-costs.js'
 import type { SiteDataset } from '../outer/site-shares.js'
 import type { EpochPlan } from '../recipe/epochs.js'
 import type { Splitting } from '../recipe/global-batch.js'
@@ -409,6 +410,8 @@ export interface PeerState extends Consensus, Membership, Training, Ending {
   readonly installing: boolean
   /** The leader's state; null unless this peer leads. */
   readonly lead: LeaderState | null
+  /** What rounds have cost on this machine. As a leader, it takes that for the others too. */
+  readonly costs: MeasuredCosts
 }
 
 /** The leader's latest announcement of a version. */

@@ -101,6 +101,7 @@ const copyState = (from: PeerState): PeerState => ({
   restored: from.restored,
   replica: from.replica,
   installing: from.installing,
+  costs: from.costs,
   worker: from.worker,
   lead: from.lead,
   announced: from.announced,

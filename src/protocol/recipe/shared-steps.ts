@@ -6,6 +6,7 @@
 import { sum } from '../../base/statistics.js'
 import { fixedShareOfStep } from '../inner/muon-work.js'
 import type { BatchShare } from '../inner/round-plan.js'
+import { averagingMs } from '../outer/round-costs.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 
 /** The machines of a cluster share their steps, or this is why they do not. */
@@ -87,8 +88,5 @@ function largestShare(time: number, run: RunConfig): BatchShare | null {
   return share > 0 ? { share, cost: 1 - (1 - fixed) * (1 - share) } : null
 }
 
-/**
- * The least that an exchange takes on any network: two hops between processes, and 30 ns for copying, encoding and
- * encrypting each value. Two processes with one core each need about 50 ns.
- */
-export const leastExchangeMs = (parameters: number): number => 3 + 30e-6 * parameters
+/** The least that an exchange takes on any network, with its two hops between processes. A trial measures the real time. */
+export const leastExchangeMs = (parameters: number): number => 3 + averagingMs(parameters)

@@ -75,7 +75,7 @@ export const devicesSchema = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      'In virtual time: whether encoding, saving, outer steps and validations take as long as on a real peer with one core, and take that time from training. By default they do in runs with adapters or with `gpu`; otherwise they take a few milliseconds.',
+      'In virtual time: whether encoding, saving, outer steps and validations take as long as on a real peer with one core, and take that time from training. By default they do in runs with adapters, with `gpu` or with over 4M parameters; otherwise they take a few milliseconds.',
     ),
   gpu: z
     .boolean()

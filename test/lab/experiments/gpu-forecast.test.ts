@@ -53,6 +53,11 @@ describe('With the measured costs of their hosts', () => {
     assert.ok(busy >= 0.92 && busy < 0.95, `it is busy for ${busy} of ${alone} s`)
   })
 
+  it('eight GPUs are five times as fast as one', async () => {
+    const speedup = alone / (await secondsOf(8))
+    assert.ok(speedup >= 5 && speedup < 8, `the speedup is ${speedup}`)
+  })
+
   it('four GPUs are 3.2 times as fast as one', async () => {
     const speedup = alone / (await secondsOf(4))
     assert.ok(speedup >= 3.2 && speedup < 4, `the speedup is ${speedup}`)

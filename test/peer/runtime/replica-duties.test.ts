@@ -105,6 +105,7 @@ async function dutiesOver(methods: Partial<Mesh>, learningRate = 0.5, states = s
     snapshots: new SnapshotFiles(path),
     states,
     world: {
+      now: () => 0,
       later: (_, run) => {
         timers.push(run)
         return () => {}

@@ -2,7 +2,7 @@
 
 import { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { toyFigures } from '../../../src/lab/simulator/toy-trainer.js'
-import { contributingMs, outerStepMs } from '../../../src/protocol/outer/round-costs.js'
+import { usualCosts } from '../../../src/protocol/outer/round-costs.js'
 import { LinkQueues } from '../../../src/protocol/swarmfile/link-queues.js'
 import { runConfig } from './swarms.js'
 
@@ -37,10 +37,7 @@ export function fineTune(machines: readonly Machine[], megabits: number, steps =
     startPeers: 1,
     stop: { epochs: 'auto' },
   })
-  const overheads = {
-    contributingMs: contributingMs(realParameters),
-    outerStepMs: outerStepMs(realParameters),
-  }
+  const overheads = usualCosts(realParameters)
   const link = { within: 'home', bytesPerSecond: (megabits * 1e6) / 8, latencyMs: 20 }
   const swarm = new SimulatedSwarm({
     run,

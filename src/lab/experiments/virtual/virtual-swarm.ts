@@ -7,7 +7,8 @@ import type { Tokenizer } from '../../../data/tokenizers/tokenizer.js'
 import type { RunFigures } from '../../../peer/setup.js'
 import type { EventRecord } from '../../../protocol/core/reports.js'
 import { stepCost } from '../../../protocol/inner/muon-work.js'
-import { contributingMs, outerStepMs } from '../../../protocol/outer/round-costs.js'
+import { isLarge } from '../../../protocol/outer/memory.js'
+import { averagingMs, usualCosts } from '../../../protocol/outer/round-costs.js'
 import type { EngineInfo } from '../../../protocol/ports/trainer.js'
 import { fitToWorkers } from '../../../protocol/recipe/fitting.js'
 import { paceChanges, secondsPerStep } from '../../../protocol/swarmfile/devices.js'
@@ -124,17 +125,17 @@ function devicesOf(
 ): readonly Device[] {
   const cost = stepCost(file.run, model.vocabulary)
   const { adapter, validation } = file.run
-  const { jitter: spread, gpu, overheads = gpu || adapter !== undefined } = file.devices
+  const { size } = model.layout
+  const { jitter: spread, gpu, overheads = gpu || adapter !== undefined || isLarge(size) } = file.devices
   // A forward pass is a third of a step, or half of one that computes no gradients for the base.
   const validationSteps = Math.min(validation.batches, heldOutBatches) / (adapter === undefined ? 3 : 2)
-  const { size } = model.layout
   return file.peers.map((peer, at) => ({
     name: peer.name,
     cluster: peer.cluster,
     secondsPerStep: cost * secondsPerStep(file, peer),
     changes: paceChanges(file, peer),
     ...(overheads && {
-      overheads: { contributingMs: contributingMs(size), outerStepMs: outerStepMs(size) },
+      overheads: { ...usualCosts(size), averagingMs: averagingMs(size) },
       validationMs: 1000 * validationSteps * secondsPerStep(file, peer),
     }),
     ...(gpu && { gpu: hostCosts(size) }),

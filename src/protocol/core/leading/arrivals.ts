@@ -9,7 +9,7 @@
 import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
 import { rateAt } from '../../inner/learning-rate.js'
 import { clampSpeed } from '../../outer/dylu.js'
-import { contributingMs } from '../../outer/round-costs.js'
+import { costsOf } from '../../outer/round-costs.js'
 import { maxStaleness, stalenessWeight } from '../../outer/staleness.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import { endTurn, mergeProblem, mergeRecord } from '../apart/merge-turns.js'
@@ -278,7 +278,7 @@ function noteOverhead(ctx: StepContext, worker: PeerId, ms: number, busyMs = 0):
     overheadsByWorker: overheadsByWorker.update(worker, withSample),
   })
   if (setup.splitting === undefined) return
-  const delayMs = Math.max(0, busyMs - contributingMs(setup.realParameters ?? setup.parameters))
+  const delayMs = Math.max(0, busyMs - costsOf(ctx.state).contributingMs)
   changeTimes(ctx, {
     transfers: transfers.update(worker, (known) => withSample(known, Math.max(0, ms - delayMs))),
   })

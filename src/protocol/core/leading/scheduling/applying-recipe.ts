@@ -10,7 +10,7 @@ import type { Rates, RoundPlan } from '../../../inner/round-plan.js'
 import { fastestSpeed } from '../../../outer/dylu.js'
 import { type Horizon, horizonOf, roundsLeft } from '../../../outer/horizon.js'
 import { hasWindows, pacingOf } from '../../../outer/pacing.js'
-import { contributingMs, hasSlowHost, outerStepMs } from '../../../outer/round-costs.js'
+import { costsOf, hasSlowHost } from '../../../outer/round-costs.js'
 import { type SiteDataset, sharesOfLargest, siteWeight } from '../../../outer/site-shares.js'
 import { recipeChooses, tunesOuter, whitensAdapters } from '../../../recipe/choices.js'
 import { ratesBetween, rewarmed } from '../../../recipe/decay.js'
@@ -53,7 +53,7 @@ import { transferDeadlineMs } from './waiting.js'
 export function tuneIfDue(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (lead === null || setup.run.recipe === undefined) return
-  const { realParameters = setup.parameters } = setup
+  const { contributingMs, outerStepMs } = costsOf(ctx.state)
   const speed = limitingSpeed(lead, setup)
   const teams = chooseSharing(ctx, lead)
   const workers = measureWorkers(lead, setup, [], teams)
@@ -66,7 +66,7 @@ export function tuneIfDue(ctx: StepContext): void {
     commitsSlowly: commitsSlowly(lead.proposed, setup),
     hasSlowHost: hasSlowHost(setup),
     pause: msToSteps(minOverheadMs(lead), speed),
-    upkeep: msToSteps(contributingMs(realParameters) + contributions * outerStepMs(realParameters), speed),
+    upkeep: msToSteps(contributingMs + contributions * outerStepMs, speed),
     epochFactor: epochFactorOf(ctx, lead),
     horizon: horizonAt(ctx, lead, defaultSteps),
     keptRate: setup.keepsRate ? lead.proposed.tuned?.tuning.innerRate : undefined,

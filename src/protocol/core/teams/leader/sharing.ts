@@ -7,7 +7,7 @@ import { assignmentId, type PeerId } from '../../../../base/ids.js'
 import { median, sum } from '../../../../base/statistics.js'
 import type { BatchShare } from '../../../inner/round-plan.js'
 import { hasWindows, pacingOf } from '../../../outer/pacing.js'
-import { contributingMs, outerStepMs } from '../../../outer/round-costs.js'
+import { costsOf } from '../../../outer/round-costs.js'
 import { leastSteps } from '../../../outer/site-shares.js'
 import {
   type Division,
@@ -34,7 +34,7 @@ import {
   siteOf,
 } from '../../ledger/ledger.js'
 import { findSite } from '../../sites/progress.js'
-import type { PeerSetup } from '../../state.js'
+import type { PeerSetup, PeerState } from '../../state.js'
 import type { StepContext } from '../../step-context.js'
 import { sharesSteps, spansClusters } from './grouping.js'
 
@@ -112,7 +112,7 @@ export function chooseSharing(ctx: StepContext, lead: LeaderState): TeamChoice[]
         ? null
         : countsVersions && !shareSteps
           ? 'counts-versions'
-          : choiceFor(cluster, members, lead, ctx.state.setup)
+          : choiceFor(cluster, members, lead, ctx.state)
     return choice === null ? [] : { cluster, choice }
   })
 }
@@ -130,24 +130,24 @@ function choiceFor(
   cluster: string,
   members: readonly Member[],
   lead: LeaderState,
-  setup: PeerSetup,
+  state: PeerState,
 ): StepChoice | null {
-  const { proposed, times } = lead
+  const [{ proposed, times }, { setup }] = [lead, state]
   const reason = reasonForPause(lead, cluster)
   if (reason !== null) return reason
   const division = divisionOf(members, lead, setup)
   if (division === null) return 'unequal'
   if (setup.run.inner.shareSteps || sharesSteps(cluster, proposed.tuned?.tuning.teams)) return 'shared'
   if (division.speedup(0) < minSpeedupForTrial) return 'unequal'
-  const parameters = parametersOf(setup)
-  if (division.speedup(leastExchangeMs(parameters)) < minSpeedupForTrial) return 'short-steps'
+  if (division.speedup(leastExchangeMs(parametersOf(setup))) < minSpeedupForTrial) return 'short-steps'
   // Overheads are then those of the other links, so only a trial tells.
   if (crossesLinks(proposed, setup.run)) return 'shared'
   const measured = members.filter(({ id }) => id !== setup.self.id && times.overheadsByWorker.has(id))
   if (measured.length === 0) return null
   // An exchange has more bytes than the transfers of a round.
   const overheadMs = median(measured.map(({ id }) => medianOverheadMs(lead, id)))
-  const linkMs = overheadMs - commitMs - contributingMs(parameters) - members.length * outerStepMs(parameters)
+  const { contributingMs, outerStepMs } = costsOf(state)
+  const linkMs = overheadMs - commitMs - contributingMs - members.length * outerStepMs
   return division.speedup(Math.max(0, linkMs)) < minSpeedupForTrial ? 'slow-network' : 'shared'
 }
 
