@@ -57,6 +57,7 @@ export const squares = func(
   'squares',
   { i32: 'x count' },
   { i32: 'i', v128: 'pair sum0 sum1' },
-  loop('i', '(i32.shl %count (i32.const 2))', 16, repeat(2, addSquares)) + sumOfDoubles('(f64x2.add %sum0 %sum1)'),
+  loop('i', '(i32.shl %count (i32.const 2))', 16, repeat(2, addSquares)) +
+    sumOfDoubles('(f64x2.add %sum0 %sum1)'),
   'f64',
 )

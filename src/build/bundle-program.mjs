@@ -39,13 +39,7 @@ const programs = [
 ]
 
 /** Native code, and what a model of one's own must share with the program. */
-const external = [
-  '@resvg/*',
-  '@tensorflow/*',
-  'msgpackr-extract',
-  'node-datachannel',
-  'onnxruntime-node',
-]
+const external = ['@resvg/*', '@tensorflow/*', 'msgpackr-extract', 'node-datachannel', 'onnxruntime-node']
 
 /** HyperDHT's two native libraries come with 30 MB of binaries. Only those for these systems go beside the bundle. */
 const addons = ['sodium-native', 'udx-native']

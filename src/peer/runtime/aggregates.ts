@@ -4,7 +4,8 @@
 // that is unavailable or invalid is left out with a warning. If averaging fails altogether, the team head reports its
 // own contribution instead, so the core always gets an `aggregated` event.
 //
-// A member that has shared all its steps with the head has arrived where the head has. Its part is not fetched.
+// A member that has shared all its steps with the head has arrived where the head has. If its manifest confirms that, its
+// part is not fetched.
 
 import type { AssignmentId, Hash } from '../../base/ids.js'
 import { sum } from '../../base/statistics.js'
@@ -14,7 +15,7 @@ import type { Verdict } from '../../protocol/core/ledger/entries.js'
 import type { Manifest, Part } from '../../protocol/core/ledger/manifest.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
-import { cosine } from '../../protocol/vectors/sketch.js'
+import { cosine, haveSameSigns } from '../../protocol/vectors/sketch.js'
 import type { EncodedGradient } from './coding.js'
 import type { Dispatch } from './driver.js'
 import { inTurn } from './in-turn.js'
@@ -85,7 +86,7 @@ export class Aggregates {
         warn(`Could not average this cluster's contributions: ${reasonOf(error)}`)
         return own
       })
-      .then((manifest) =>
+      .then(({ signs: _, ...manifest }) =>
         dispatch({ type: 'aggregated', manifest: invalid.length > 0 ? { ...manifest, invalid } : manifest }),
       )
   }
@@ -109,7 +110,7 @@ export class Aggregates {
     }
     if (base !== own.base) throw new Error(`${assignment}: it starts from version ${base}`)
     rejectIf(formatProblem(manifest, format))
-    if (manifest !== own && tookSameSteps(manifest, own)) return { ...part, payload: null }
+    if (manifest !== own && haveMovedAlike(manifest, own)) return { ...part, payload: null }
     const payload =
       rounds.payload(manifest) ?? (await mesh.fetch({ kind: 'payload', hash }, [worker], hash, { atMost }))
     const { problem, sketch } = await checkPayload(manifest, payload, format, world)
@@ -130,7 +131,8 @@ export class Aggregates {
       rounds: { coding },
     } = this.parts
     if (team[0]?.manifest !== own) return own
-    const parts = team.map((part, i) => summarizePart(part, team[(i + 1) % team.length]))
+    const sketches = team.map(({ payload, sketch }) => (payload === null ? team[0].sketch : sketch))
+    const parts = team.map((part, i) => summarizePart(part, sketches[i], sketches[(i + 1) % team.length]))
     const fetched = team.filter(({ payload }) => payload !== null)
     if (team.length === 1 || (fetched.length === 1 && codec === own.codec)) return { ...own, parts }
     const total = sum(team.map(({ weight }) => weight))
@@ -158,7 +160,11 @@ export class Aggregates {
 }
 
 /** Summarizes a part for the manifest, including its cosine similarity with the next part if both have sketches. */
-function summarizePart({ manifest, waitedMs, sketch }: CheckedPart, next: CheckedPart): Part {
+function summarizePart(
+  { manifest, waitedMs }: CheckedPart,
+  sketch: CheckedPart['sketch'],
+  next: typeof sketch,
+): Part {
   const { assignment, steps, norm, speed, aheadMs, busyMs, shared, loss, bookmark } = manifest
   return {
     assignment,
@@ -171,15 +177,10 @@ function summarizePart({ manifest, waitedMs, sketch }: CheckedPart, next: Checke
     ...(busyMs !== undefined && { busyMs }),
     ...(shared && { shared }),
     ...(bookmark && { bookmark }),
-    ...(sketch && next.sketch && { cosine: cosine(sketch, next.sketch) }),
+    ...(sketch && next && { cosine: cosine(sketch, next) }),
   }
 }
 
-/** Members of one team differ by their rounding errors, and by the moments and residuals that they began with. */
-const sameNorm = 0.05
-
-/** Whether two machines have shared all steps of a round, and their norms confirm that they have moved alike. */
-const tookSameSteps = (a: Manifest, b: Manifest): boolean =>
-  [a, b].every(({ shared, aheadMs }) => shared?.steps && !shared.isBroken && !shared.corrupt && !aheadMs) &&
-  [a.steps, a.shared?.steps, b.shared?.steps].every((steps) => steps === b.steps) &&
-  Math.abs(a.norm - b.norm) <= sameNorm * b.norm
+/** Members that have shared their steps differ by rounding, and by the moments and residuals that they began with. */
+const haveMovedAlike = (a: Manifest, b: Manifest): boolean =>
+  haveSameSigns(a.signs, b.signs) && Math.abs(a.norm - b.norm) <= 0.05 * b.norm

@@ -364,6 +364,7 @@ export class Rounds {
       payload,
       chunkLayout,
       norm,
+      signs,
       residual: after,
     } = await this.parts.encode({
       gradient,
@@ -373,6 +374,7 @@ export class Rounds {
       fragment: this.#formatOf({ codec, ...fragmentField }, gradient.length).fragment,
       density,
       feedback,
+      needsSigns: shared !== undefined,
     })
     if (attempt.aborted) return
     const bookmark = this.parts.feed?.finish(assignment, steps)
@@ -386,6 +388,7 @@ export class Rounds {
       speed: (steps * 1000) / trainMs,
       ...(aheadMs !== undefined && { aheadMs }),
       ...(shared && { shared }),
+      ...(signs && { signs }),
       loss,
       ...(stream && bookmark && { bookmark }),
       ...chunkLayout,

@@ -14,8 +14,11 @@ export class Sketcher {
   #taken = 0
   #passed = 0
 
-  constructor(private readonly length: number) {
-    this.#values = new Float32Array(Math.min(length, maxValues))
+  constructor(
+    private readonly length: number,
+    most = maxValues,
+  ) {
+    this.#values = new Float32Array(Math.min(length, most))
   }
 
   add(piece: Float32Array): void {
@@ -33,6 +36,11 @@ export class Sketcher {
     return length > 0 ? this.#values.map((value) => value / length) : null
   }
 
+  /** The sign of each value, as a character. */
+  signs(): string {
+    return Array.from(this.#values, (value) => '-0+'[Math.sign(value) + 1]).join('')
+  }
+
   /** One from each stretch. With a fixed stride, they might all lie in one column of a matrix. */
   #place(index: number): number {
     const stretch = this.length / this.#values.length
@@ -47,4 +55,14 @@ export function cosine(a: Float32Array, b: Float32Array): number {
   let sum = 0
   for (let i = 0; i < a.length; i++) sum += a[i] * b[i]
   return sum
+}
+
+/** The number of values whose signs show the team head that a member has moved like itself. */
+export const signedValues = 512
+
+/** Whether nine in ten signs agree, as they do from a cosine of 0.95 on. Zeros on both sides say nothing. */
+export function haveSameSigns(a = '', b = ''): boolean {
+  const moved = [...Array(signedValues).keys()].filter((i) => a[i] !== '0' || b[i] !== '0')
+  const same = moved.filter((i) => a[i] !== undefined && a[i] === b[i])
+  return moved.length >= signedValues / 4 && same.length >= 0.9 * moved.length
 }

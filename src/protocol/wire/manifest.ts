@@ -5,6 +5,7 @@ import { codecNames } from '../../base/codec-names.js'
 import { MAX_CHUNKS } from '../../base/content.js'
 import { maxTeam } from '../core/ledger/limits.js'
 import type { Manifest } from '../core/ledger/manifest.js'
+import { signedValues } from '../vectors/sketch.js'
 import { apartFields, measuredSchema } from './apart.js'
 import { assignmentIdSchema, exactly, hashSchema, speed, whole } from './fields.js'
 import { sharingReportSchema } from './shared-steps.js'
@@ -39,6 +40,7 @@ export const manifestSchema = exactly<Manifest>()(
     chunks: z.array(hashSchema).min(1).max(MAX_CHUNKS).readonly(),
     parts: z.array(partSchema).min(1).max(maxTeam).readonly().optional(),
     invalid: z.array(assignmentIdSchema).max(maxTeam).readonly().optional(),
+    signs: z.string().length(signedValues).optional(),
     staysInSite: z.literal(true).optional(),
     apart: z.strictObject({ ...apartFields, measured: measuredSchema.optional() }).optional(),
   }),

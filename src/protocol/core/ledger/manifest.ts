@@ -30,6 +30,8 @@ export interface Manifest {
   readonly busyMs?: number
   /** Set if the round's steps were shared with a team. */
   readonly shared?: SharingReport
+  /** Then also the signs of a few values. They are only for the team head. */
+  readonly signs?: string
   /** Mean training loss over the round, in nats per token. */
   readonly loss: number
   /** Where the round ended, if the dataset is streamed. */

@@ -1,4 +1,5 @@
 // Encodes a round's pseudo-gradient, or a team's mean of them, with error feedback.
+
 import type { CodecName } from '../../../base/codec-names.js'
 import { chunkBytesOf } from '../../../base/content.js'
 import { overSlices, type Vector, type WritableVector } from '../../../base/vectors.js'
@@ -7,6 +8,7 @@ import { bytesFor } from '../blocks.js'
 import { codecOf } from '../codec.js'
 import { addResidual, sendFrom } from '../error-feedback.js'
 import { type Fragment, lengthOf, wholeVector } from '../fragments.js'
+import { Sketcher, signedValues } from '../sketch.js'
 import { addScaled, firstNonFinite, sumOfSquares } from '../vector.js'
 import { inTiles, tile } from '../workspace.js'
 import type { JobHost } from './host.js'
@@ -35,6 +37,7 @@ export interface EncodeRequest {
   readonly density: number
   /** The share of the residual that is kept; all of it by default. */
   readonly feedback?: number
+  readonly needsSigns?: boolean
 }
 
 export interface Encoded {
@@ -42,6 +45,8 @@ export interface Encoded {
   readonly chunkLayout: ChunkLayout
   /** Norm of the decoded values. */
   readonly norm: number
+  /** Of a sample of the pseudo-gradient, unless that is too short for one. */
+  readonly signs?: string
 }
 
 /** @throws Error if the pseudo-gradient or its encoded form is not finite */
@@ -51,6 +56,8 @@ export async function encode(request: EncodeRequest, host: JobHost): Promise<Enc
   const bytes = codec.encodedBytes(lengthOf(fragment))
   const [payload, hasher] = [new Uint8Array(bytes), host.hasher(bytes)]
   const inputs = { own: 'terms' in gradient ? undefined : gradient, before: residual ?? undefined }
+  const sketcher =
+    request.needsSigns && gradient.length >= signedValues ? new Sketcher(gradient.length, signedValues) : null
   let squares = 0
   // A codec's blocks are counted from the start of the fragment, so no slice may cross the fragment's boundaries.
   const ranges = [{ start: 0, end: fragment.start }, fragment, { start: fragment.end, end: gradient.length }]
@@ -60,6 +67,7 @@ export async function encode(request: EncodeRequest, host: JobHost): Promise<Enc
         const [at, whole] = [first + from, tile(0, to - from)]
         const g = own?.subarray(from, to) ?? sumAt(gradient as PayloadSum, density, at, tile(1, to - from))
         if (!addResidual(g, before?.subarray(from, to), feedback, whole)) throw notFinite(g, whole, at)
+        sketcher?.add(g)
         if (range === fragment) {
           const sent = bytesFor(codec, payload, at - range.start, first + to - range.start)
           squares = sumOfSquares(sendFrom(whole, codec, sent, tile(1, to - from)), squares)
@@ -77,7 +85,7 @@ export async function encode(request: EncodeRequest, host: JobHost): Promise<Enc
     chunkBytes: chunkBytesOf(bytes),
     chunks: hasher.chunks(),
   }
-  return { payload, chunkLayout, norm: Math.sqrt(squares) }
+  return { payload, chunkLayout, norm: Math.sqrt(squares), ...(sketcher && { signs: sketcher.signs() }) }
 }
 
 type Slices = Readonly<Record<string, Float32Array | undefined>>
