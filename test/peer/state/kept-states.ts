@@ -71,8 +71,8 @@ export async function wholeOf(asked: Promise<StorableSnapshot | undefined>): Pro
       : new Float32Array((await vector.read(0, vector.bytes)).slice().buffer)
   const { theta, slots, phases } = snapshot.outer
   const named = Object.entries(slots).map(async ([name, slot]) => [name, await read(slot)] as const)
-  const outer = { theta: await read(theta), slots: Object.fromEntries(await Promise.all(named)), phases }
-  return { ...snapshot, outer }
+  const [values, entries] = await Promise.all([read(theta), Promise.all(named)])
+  return { ...snapshot, outer: { theta: values, slots: Object.fromEntries(entries), phases } }
 }
 
 export const digestsOf = ({ digest, stateDigest }: Snapshot) => ({ digest, stateDigest })
