@@ -26,6 +26,9 @@ import { type LargeState, transferable, writeState } from './installing.js'
 import { type NewVersion, notHeld, type OuterSetup } from './outer-calls.js'
 import { type OuterThread, outerWorker, startOuterThread } from './outer-thread.js'
 
+/** Versions are discarded in bursts, so this many of their files are kept for later ones. */
+export const spareFiles = 8
+
 /**
  * Called with each version of the model once it is held.
  *
@@ -236,7 +239,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
    *
    * @param reused how many of the first free places keep their files, as rewriting one is faster than filling a new one
    */
-  async #discardUnused(reused = 8): Promise<void> {
+  async #discardUnused(reused = spareFiles): Promise<void> {
     const files = this.#files
     if (files === null) return
     const used = new Set([zerosIndex, ...this.#held.inUse.places])

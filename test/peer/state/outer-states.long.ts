@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { contentName } from '../../../src/base/node/content-name.js'
 import { sha256 } from '../../../src/base/node/sha256.js'
 import { copyOf, keep, sliceOf, type Vector } from '../../../src/base/vectors.js'
-import type { OuterStates } from '../../../src/peer/state/outer-states.js'
+import { type OuterStates, spareFiles } from '../../../src/peer/state/outer-states.js'
 import { OuterThreadDied } from '../../../src/peer/state/outer-thread.js'
 import { firstSnapshot, nextSnapshot, VersionBroken } from '../../../src/protocol/outer/snapshot.js'
 import { codecs } from '../../../src/protocol/vectors/codec.js'
@@ -125,7 +125,7 @@ function suite(where: Place): void {
       await assert.rejects(wholeOf(snapshot), /does not have version 1/)
     })
 
-    it('have files only for the vectors in use, and none for zeros or the pseudo-gradient', async function () {
+    it('have files only for the vectors in use and a few spare ones, and none for zeros or the pseudo-gradient', async function () {
       if (process.platform !== 'linux') this.skip()
       const states = opened()
       const prefix = newestPrefix()
@@ -141,9 +141,9 @@ function suite(where: Place): void {
         await states.apply(entry, ledgerAt(at + 1), payload)
       await keepOnly(states, [])
       // The kept theta, the newest, and its momentum.
-      assert.equal(await count(), 3)
+      assert.equal(await count(), 3 + spareFiles)
       release()
-      assert.equal(await count(), 2)
+      assert.equal(await count(), 2 + spareFiles)
       await states.close()
       assert.equal(await count(), 0)
     })
