@@ -71,6 +71,8 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
   #closed = false
   /** Time that other work has taken from training. The next steps make up for it. */
   #owedMs = 0
+  /** When the work ends that began between steps. */
+  #busyUntil = 0
   /** The steps of the latest call. */
   #running: Promise<unknown> = Promise.resolve()
   /** Until then, the GPU does other work. */
@@ -88,6 +90,13 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
   /** Other work takes the processor for this long. */
   interrupt(ms: number): void {
     if (this.#cancel !== null) this.#owedMs += ms
+    else this.#busyUntil = Math.max(this.#busyUntil, this.parts.clock.now) + ms
+  }
+
+  #takeOwedMs(): number {
+    const ms = this.#owedMs + Math.max(0, this.#busyUntil - this.parts.clock.now)
+    this.#owedMs = this.#busyUntil = 0
+    return ms
   }
 
   /** Other work takes the GPU after the current call, and delays the next. Resolves to the time until it is done. */
@@ -106,8 +115,7 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
     }
     const { peer } = this
     const { clock, task, rules, sabotage } = this.parts
-    const owedMs = this.#owedMs
-    this.#owedMs = 0
+    const owedMs = this.#takeOwedMs()
     const beganAt = clock.now
     const msOf = (taken: number) =>
       owedMs +
@@ -169,10 +177,9 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
     let trainMs = 0
     while (losses.length < maxSteps(round) && !last.isLast && !(control.isCutShort && losses.length > 0)) {
       const ms =
-        this.#owedMs +
+        this.#takeOwedMs() +
         this.#requestsMs(round, 1) +
         stepsMs(peer.device, clock.now, round.plan?.batch?.cost ?? 1)
-      this.#owedMs = 0
       await this.#passed(1, () => ms, round, losses.length === 0)
       last = await takeSharedStep(round, losses.length, last, { task, worker: peer.id, average, computed })
       if (control.isAborted) throw new RoundAborted()
