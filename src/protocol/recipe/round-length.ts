@@ -94,6 +94,8 @@ export function chooseRoundLength(facts: RunFacts): number {
 export const maxTransferShare = 0.65
 /** Encoding and outer steps may take at most this fraction of a round, unless that would leave too few rounds. */
 const upkeepShare = 0.05
+/** With a split batch, rounds are also this much longer than a transfer needs, as transfers then rarely wait for each other. */
+const slack = 4
 
 /**
  * Chooses the round length for workers that train during transfers. Transfers cost no time then, so a round
@@ -111,7 +113,11 @@ function roundLengthWithOverlap(
     // Workers with small batches drift apart sooner.
     run.inner.split ? Math.min(maxSteps, length / enoughRounds) : usual,
     Math.min(
-      Math.max(minSteps, upkeep / upkeepShare),
+      Math.max(
+        minSteps,
+        upkeep / upkeepShare,
+        ...(run.inner.split ? transfers : []).map((one) => slack * one),
+      ),
       length / epochFactor / minSplitRounds(independentWorkers(workers).length, whitensAdapters(run)),
     ),
     Math.min(longest, ...transfers),
