@@ -31,4 +31,8 @@ describe('What a replica stores', () => {
       '20 temporary copies of the model': 20,
     })
   })
+
+  it('includes more contributions of a large model if they are smaller, as its snapshots are then rarer', () => {
+    assert.equal(copies(minParametersOnDisk, 'int2')['50 contributions'], 4)
+  })
 })

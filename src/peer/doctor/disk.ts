@@ -2,6 +2,7 @@
 
 import { mkdtemp, rmdir, stat, statfs } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
+import { unsavedShare } from '../../protocol/core/following/catching-up.js'
 import { entriesPerSnapshot } from '../../protocol/core/following/replica.js'
 import { fragmentCount } from '../../protocol/outer/fragments.js'
 import { isLarge, statesKept, thetasKept } from '../../protocol/outer/memory.js'
@@ -24,15 +25,18 @@ export function storedBy(
 ): readonly { readonly what: string; readonly bytes: number }[] {
   const vector = Float32Array.BYTES_PER_ELEMENT * parameters
   const slots = optimizerIn(run.outer).slots.length
+  const snapshot = (1 + slots) * vector
   const values = Math.ceil(parameters / fragmentCount(run))
   const payload = Math.max(...[...codecsOf(run.compression).values()].map((one) => one.encodedBytes(values)))
   const rounds = 2 + run.roundsAhead
   // Besides the newest ones, the best and the next.
   const checkpoints = run.checkpoints.keep + 2
   // They are kept since the previous snapshot. Each takes two entries: its assignment and its verdict.
-  const contributions = 2 * Math.min(run.checkpoints.everyVersions, entriesPerSnapshot / 2) + rounds
+  const { everyVersions } = run.checkpoints
+  const intervals = isLarge(parameters) ? Math.ceil((unsavedShare * snapshot) / payload / everyVersions) : 1
+  const contributions = 2 * Math.min(intervals * everyVersions, entriesPerSnapshot / 2) + rounds
   const common = [
-    { what: `${SNAPSHOTS} snapshots`, bytes: SNAPSHOTS * (1 + slots) * vector },
+    { what: `${SNAPSHOTS} snapshots`, bytes: SNAPSHOTS * snapshot },
     { what: `${checkpoints} checkpoints`, bytes: checkpoints * vector },
     { what: `${contributions} contributions`, bytes: contributions * payload },
   ]

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { assignmentId, peerId } from '../../../src/base/ids.js'
+import { minParametersOnDisk } from '../../../src/protocol/outer/memory.js'
 import { Driven, digestOf, founder, ledgerOf, other, payloadOf, setupOf } from './driven.js'
 import {
   append,
@@ -184,5 +185,21 @@ describe('A replica', () => {
     assert.deepEqual(driven.of('compact'), [{ type: 'compact', base: { index: start + 2, term: 1 } }])
     assert.deepEqual(driven.of('drop-payloads'), [{ type: 'drop-payloads', payloads: [payloadOf(round.id)] }])
     assert.equal(driven.replica.log.length, 2)
+  })
+
+  it('saves a large state only at checkpoints before which the contributions took half of its bytes', () => {
+    const run = { checkpoints: { everyVersions: 1 }, outer: { method: 'delayed-nesterov' } }
+    const setup = setupOf(other, { ...run, compression: { codec: 'fp32' } })
+    const driven = new Driven({ ...setup, parameters: minParametersOnDisk }).start(founder)
+    driven.from(founder, welcome(asReplica)).event(installed).clear()
+    // Theta and two slots take 12 bytes for each parameter, and a contribution 4.
+    for (let version = 1; version <= 9; version++) {
+      const [at, id] = [start + 2 * version - 1, assignmentId(start + 2 * version - 1)]
+      append(driven, [assign({ ...round, id, worker: founder }, at), apply(at + 1, id, version)])
+    }
+    assert.deepEqual(
+      driven.of('save-snapshot').map(({ version }) => version),
+      [2, 4, 6, 8],
+    )
   })
 })

@@ -1,8 +1,9 @@
-// Decides whether a lagging replica catches up by applying the missing contributions or by fetching a snapshot.
+// Weighs contributions against a snapshot: which of them a lagging replica fetches, and when a snapshot replaces them.
 
 import type { Index, Version } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
 import { openBases } from '../../outer/delay-compensation.js'
+import { isLarge } from '../../outer/memory.js'
 import { optimizerIn } from '../../outer/optimizer.js'
 import { silenceMs } from '../deadlines.js'
 import type { Entry } from '../ledger/entries.js'
@@ -44,6 +45,16 @@ export function chooseCatchUp(ctx: StepContext, last: Index | null): CatchingUp 
     return { by: 'entries', reason: 'the voters disagree about the outer state, so it computes its own' }
   const lacked = replica.log.filter(({ index }) => index > last)
   return cheapestCatchUp(payloadSizes(ctx, lacked), snapshotBytes(ctx, replica))
+}
+
+/** A large state is saved once the contributions since its last snapshot take this share of its bytes. */
+export const unsavedShare = 0.5
+
+/** Whether a snapshot that ends at this entry is worth writing, which costs as much as several outer steps. */
+export function isWorthSaving(ctx: StepContext, replica: Replica, last: Index): boolean {
+  if (!isLarge(ctx.state.setup.parameters)) return true
+  const unsaved = replica.log.filter(({ index }) => index > replica.requestedSnapshotIndex && index <= last)
+  return sum(payloadSizes(ctx, unsaved)) >= unsavedShare * snapshotBytes(ctx, replica)
 }
 
 /** Disk space that a leader can always spare for the contributions that a replica lacks. */

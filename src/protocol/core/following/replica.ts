@@ -32,7 +32,7 @@ import {
   warn,
 } from '../step-context.js'
 import { validateFinishedVersion } from '../validation/measuring.js'
-import { isNeededToCatchUp } from './catching-up.js'
+import { isNeededToCatchUp, isWorthSaving } from './catching-up.js'
 import { admittedPeer, dialIfReplica, dialKnownReplicas } from './dialing.js'
 import { donorsOf } from './donors.js'
 import { dropPayloads } from './payloads.js'
@@ -179,7 +179,7 @@ export function onOuterFailed(ctx: StepContext, version: Version, reason: string
 }
 
 /**
- * Saves a snapshot with every checkpoint version, and after many entries without one.
+ * Saves a snapshot at a checkpoint's version if it is worth its cost, and after many entries without one.
  *
  * @param isNew whether the version was just computed; otherwise only the ledger has moved on
  */
@@ -187,7 +187,8 @@ function saveIfDue(ctx: StepContext, version: Version, ledger: LedgerState, isNe
   const { replica, setup } = ctx.state
   if (replica === null || ledger.index <= replica.requestedSnapshotIndex) return
   const isCheckpoint = isNew && version % setup.run.checkpoints.everyVersions === 0
-  if (!isCheckpoint && ledger.index - replica.requestedSnapshotIndex < entriesPerSnapshot) return
+  const unsaved = ledger.index - replica.requestedSnapshotIndex
+  if (unsaved < entriesPerSnapshot && !(isCheckpoint && isWorthSaving(ctx, replica, ledger.index))) return
   changeReplica(ctx, { requestedSnapshotIndex: ledger.index })
   emit(ctx, { type: 'save-snapshot', version, ledger })
 }
