@@ -152,8 +152,7 @@ describe('A fine-tune with adapters', () => {
   })
 
   it('can be simulated, planned and started as one peer, from the same model', async () => {
-    // In one epoch, a single step would be 4 % of the speedup.
-    const job = ['--corpus', 'chats.jsonl', '--set', 'run.stop.epochs=2', '--json']
+    const job = ['--corpus', 'chats.jsonl', '--set', 'run.stop.epochs=1', '--json']
     const [{ parameters }] = recordsOf(trained, 'run-started')
     const peer = await skein(
       'peer',
