@@ -2,7 +2,7 @@
 
 import { mkdtemp, rmdir, stat, statfs } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { unsavedShare } from '../../protocol/core/following/catching-up.js'
+import { maxUnsaved } from '../../protocol/core/following/catching-up.js'
 import { entriesPerSnapshot } from '../../protocol/core/following/replica.js'
 import { fragmentCount } from '../../protocol/outer/fragments.js'
 import { isLarge, statesKept, thetasKept } from '../../protocol/outer/memory.js'
@@ -33,7 +33,8 @@ export function storedBy(
   const checkpoints = run.checkpoints.keep + 2
   // They are kept since the previous snapshot. Each takes two entries: its assignment and its verdict.
   const { everyVersions } = run.checkpoints
-  const intervals = isLarge(parameters) ? Math.ceil((unsavedShare * snapshot) / payload / everyVersions) : 1
+  const unsaved = Math.min(maxUnsaved.contributions, (maxUnsaved.share * snapshot) / payload)
+  const intervals = isLarge(parameters) ? Math.ceil(unsaved / everyVersions) : 1
   const contributions = 2 * Math.min(intervals * everyVersions, entriesPerSnapshot / 2) + rounds
   const common = [
     { what: `${SNAPSHOTS} snapshots`, bytes: SNAPSHOTS * snapshot },

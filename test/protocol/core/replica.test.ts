@@ -187,19 +187,23 @@ describe('A replica', () => {
     assert.equal(driven.replica.log.length, 2)
   })
 
-  it('saves a large state only at checkpoints before which the contributions took half of its bytes', () => {
+  function snapshotsOfLargeState(codec: string, versions: number): number[] {
     const run = { checkpoints: { everyVersions: 1 }, outer: { method: 'delayed-nesterov' } }
-    const setup = setupOf(other, { ...run, compression: { codec: 'fp32' } })
+    const setup = setupOf(other, { ...run, compression: { codec, density: 0.01 } })
     const driven = new Driven({ ...setup, parameters: minParametersOnDisk }).start(founder)
     driven.from(founder, welcome(asReplica)).event(installed).clear()
-    // Theta and two slots take 12 bytes for each parameter, and a contribution 4.
-    for (let version = 1; version <= 9; version++) {
+    for (let version = 1; version <= versions; version++) {
       const [at, id] = [start + 2 * version - 1, assignmentId(start + 2 * version - 1)]
-      append(driven, [assign({ ...round, id, worker: founder }, at), apply(at + 1, id, version)])
+      const applied = Object.assign(apply(at + 1, id, version), { codec })
+      append(driven, [assign({ ...round, id, worker: founder }, at), applied])
     }
-    assert.deepEqual(
-      driven.of('save-snapshot').map(({ version }) => version),
-      [2, 4, 6, 8],
-    )
-  })
+    return driven.of('save-snapshot').map(({ version }) => version)
+  }
+
+  // Theta and two slots take 12 bytes for each parameter.
+  it('saves a large state only once the contributions since its last snapshot take half as many bytes', () =>
+    assert.deepEqual(snapshotsOfLargeState('bf16', 7), [3, 6]))
+
+  it('saves a large state after 48 contributions, however small they are', () =>
+    assert.deepEqual(snapshotsOfLargeState('topk', 50), [48]))
 })

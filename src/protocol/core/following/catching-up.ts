@@ -47,14 +47,20 @@ export function chooseCatchUp(ctx: StepContext, last: Index | null): CatchingUp 
   return cheapestCatchUp(payloadSizes(ctx, lacked), snapshotBytes(ctx, replica))
 }
 
-/** A large state is saved once the contributions since its last snapshot take this share of its bytes. */
-export const unsavedShare = 0.5
+/**
+ * A large state is saved once the contributions since its last snapshot take this share of its bytes, or are this many.
+ * After a crash, a replica has to apply them again.
+ */
+export const maxUnsaved = { share: 0.5, contributions: 48 }
 
 /** Whether a snapshot that ends at this entry is worth writing, which costs as much as several outer steps. */
 export function isWorthSaving(ctx: StepContext, replica: Replica, last: Index): boolean {
   if (!isLarge(ctx.state.setup.parameters)) return true
   const unsaved = replica.log.filter(({ index }) => index > replica.requestedSnapshotIndex && index <= last)
-  return sum(payloadSizes(ctx, unsaved)) >= unsavedShare * snapshotBytes(ctx, replica)
+  const sizes = payloadSizes(ctx, unsaved)
+  return (
+    sizes.length >= maxUnsaved.contributions || sum(sizes) >= maxUnsaved.share * snapshotBytes(ctx, replica)
+  )
 }
 
 /** Disk space that a leader can always spare for the contributions that a replica lacks. */
