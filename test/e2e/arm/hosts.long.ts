@@ -84,7 +84,11 @@ describe('A fine-tune on hosts of two architectures', function () {
     await assertNothingRuns(machines)
     const records = await events()
     assertSameModels(records.slice(since))
-    assert.ok(recordsOf(records.slice(since), 'applied').some(({ worker }) => worker === 'd'))
+    const ofLastStart = records.slice(since).filter(({ type }) => type !== 'step-loss' && type !== 'status')
+    assert.ok(
+      recordsOf(ofLastStart, 'applied').some(({ worker }) => worker === 'd'),
+      `no round of d was applied:\n${ofLastStart.map((one) => JSON.stringify(one)).join('\n')}`,
+    )
     assert.deepEqual(
       judge(records).checked.flatMap(({ broken }) => broken),
       [],

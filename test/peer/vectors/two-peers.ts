@@ -49,7 +49,7 @@ async function train(checkout: string, width: number, layers: number, settings: 
 
 /**
  * In ns of processor time per parameter, for the worker and both replicas, once the run has settled. It includes one
- * step, and a twelfth of the snapshots and the checkpoint.
+ * step, and its share of the snapshots and checkpoints.
  */
 export async function contributionNs(checkout: string, width: number, layers: number): Promise<number> {
   const [first, last] = [30, 54]
