@@ -7,7 +7,6 @@
  * @typedef {object} Suite Files that one mocha runs, in the order of their paths, so the slowest should come first.
  * @property {string} mode How they run; see support/modes.cjs.
  * @property {string[]} files Beginnings of paths in test/.
- * @property {boolean} [newestNode] Whether CI runs them on the newest supported Node instead of the machine's.
  *
  * @typedef {object} Job
  * @property {string} checks What it is for.
@@ -19,8 +18,6 @@
 
 /** @returns {Suite} */
 const suite = (mode, ...files) => ({ mode, files })
-/** @returns {Suite} */
-const onNewestNode = (mode, ...files) => ({ mode, files, newestNode: true })
 const within = (folder, names) => names.split(' ').map((name) => `${folder}/${name}`)
 
 /** @type {Record<string, Job>} */
@@ -29,26 +26,26 @@ const jobs = {
     checks:
       '`npm test`, ruff and mypy, stored runs, simulations, whole peers, real text and the installed package',
     minutes: 11,
-    installs: ['tools', 'node', 'transformers', 'archive'],
+    installs: ['tools', 'transformers', 'archive'],
     guards: [''],
     lanes: [
       [
         suite('real', 'training/', 'data/', 'network/', 'views/'),
-        onNewestNode('real', 'peer/private', 'peer/', 'e2e/compat/'),
-        onNewestNode('network-serial', 'network/bed/teaching'),
+        suite('real', 'peer/private', 'peer/', 'e2e/compat/'),
+        suite('network-serial', 'network/bed/teaching'),
         suite('alone', 'e2e/python-lint', 'e2e/package/'),
       ],
-      [onNewestNode('simulated', ...within('protocol/swarm', 'storms mutations'), 'lab/', 'protocol/')],
+      [suite('simulated', ...within('protocol/swarm', 'storms mutations'), 'lab/', 'protocol/')],
     ],
   },
   commands: {
     checks: 'the command line, the library, large models, and the live page and the tab in two browsers',
     minutes: 10,
-    installs: ['tools', 'browsers', 'node'],
+    installs: ['tools', 'browsers'],
     guards: [...within('src', 'api/ cli/ lab/ peer/ training/engine/ views/ build/ index.ts'), 'peers/'],
     lanes: [
       [
-        onNewestNode(
+        suite(
           'real',
           ...['cli/finetune', 'peer/memory', 'peer/tab/', 'peer/large-model'],
           ...['views/web/browser', 'cli/', 'api/'],
@@ -59,20 +56,20 @@ const jobs = {
   homes: {
     checks: 'peers and browsers behind emulated routers, with and without `--internet`',
     minutes: 18,
-    installs: ['tools', 'browsers', 'node', 'archive'],
+    installs: ['tools', 'browsers', 'archive'],
     guards: within(
       'src',
       'network/ peer/join/ peer/doctor/ peer/status/ peer/tab/ protocol/core/apart/ protocol/wire/',
     ),
     lanes: [
       [
-        onNewestNode(
+        suite(
           'network-parallel',
           'e2e/internet/lines',
           ...within('network/bed', 'apart cuts home training'),
           'network/bed/',
         ),
-        onNewestNode('network-serial', ...within('network/bed', 'full-links many tab')),
+        suite('network-serial', ...within('network/bed', 'full-links many tab')),
         suite('network-serial', 'e2e/internet/'),
       ],
     ],
@@ -80,11 +77,11 @@ const jobs = {
   clusters: {
     checks: '`--hosts`, login nodes, Slurm, and the bytes between clusters',
     minutes: 10,
-    installs: ['tools', 'slurm', 'node'],
+    installs: ['tools', 'slurm'],
     guards: [...within('src', 'cli/hosts/ cli/supervisor/ network/ protocol/core/teams/'), 'peers/service/'],
     lanes: [
       [
-        onNewestNode(
+        suite(
           'network-serial',
           ...within('network/bed', 'hosts clusters login-nodes cluster-traffic login-traffic'),
         ),
@@ -132,22 +129,22 @@ const jobs = {
   manual: {
     checks: 'the commands of the README and the manual, and the tutorial with its published model',
     minutes: 14,
-    installs: ['tools', 'node', 'torch', 'ollama', 'archive'],
+    installs: ['tools', 'torch', 'ollama', 'archive'],
     guards: [
       ...within('src', 'cli/ build/ protocol/recipe/ training/engine/int8/ views/'),
       'README.md',
       'docs/',
       'peers/',
     ],
-    lanes: [[onNewestNode('alone', 'e2e/docs/')]],
+    lanes: [[suite('alone', 'e2e/docs/')]],
   },
   endurance: {
     checks:
       'five machines under everyday faults for 15 minutes, 1,000 simulated peers, and 1,200 more storms',
     minutes: 17,
-    installs: ['tools', 'node', 'archive'],
+    installs: ['tools', 'archive'],
     guards: within('src', 'protocol/core/ protocol/recipe/ peer/runtime/ peer/store/ lab/simulator/'),
-    lanes: [[suite('alone', 'e2e/endurance/soak')], [onNewestNode('simulated', 'e2e/endurance/')]],
+    lanes: [[suite('alone', 'e2e/endurance/soak')], [suite('simulated', 'e2e/endurance/')]],
   },
 }
 

@@ -1,4 +1,4 @@
-# Every push runs `npm test` and `npm start` on each supported system and version of Node.
+# Every push runs `npm test` and `npm start` on each supported system.
 # The jobs of test/jobs.cjs run side by side every night, and on demand.
 name: Test
 
@@ -18,25 +18,20 @@ concurrency:
 
 jobs:
   quick:
-    name: Node ${{ matrix.node }} on ${{ matrix.os }}
+    name: ${{ matrix.os }}
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - { os: ubuntu-24.04, node: 20 }
-          - { os: ubuntu-24.04, node: 22 }
-          - { os: ubuntu-24.04, node: 24 }
-          - { os: macos-latest, node: 24 }
-          - { os: windows-latest, node: 24 }
+        os: [ubuntu-24.04, macos-latest, windows-latest]
     steps:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
           cache: npm
       - run: npm ci
       - run: npm start
@@ -70,7 +65,7 @@ jobs:
         include: ${{ fromJSON(needs.table.outputs.jobs) }}
     # .ci/run needs Debian and root, and the tests make network namespaces. --init reaps the processes that they kill.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v6

@@ -63,7 +63,7 @@ const [{ outputFiles, metafile }, page] = await Promise.all([
     chunkNames: '[name]-[hash]',
     splitting: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     external,
     plugins: [addonsBeside],
     // For bundled CommonJS modules that ask for those of Node.

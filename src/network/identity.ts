@@ -1,5 +1,4 @@
 // Peer identities: a private key, and the peer id derived from it.
-import './polyfill.js'
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { type PeerId, peerId } from '../base/ids.js'

@@ -1,7 +1,5 @@
 // The network of one peer: wires the parts together around a libp2p node, and starts and stops them in order.
 
-import { HISTORY_PROTOCOL, HistoryProtocol } from './direct/history.js'
-import './polyfill.js'
 import type { Connection } from '@libp2p/interface'
 import type { Libp2p } from 'libp2p'
 import { peerId as asPeerId, type PeerId, type RunId } from '../base/ids.js'
@@ -20,6 +18,7 @@ import { Connections } from './connections.js'
 import { CONTROL_PROTOCOL, Control } from './direct/control.js'
 import { DUPLICATES_PROTOCOL, Duplicates } from './direct/duplicates.js'
 import { HELLO_PROTOCOL } from './direct/hello.js'
+import { HISTORY_PROTOCOL, HistoryProtocol } from './direct/history.js'
 import { PEERS_PROTOCOL, PeerExchange, RELAY_CANDIDATES_PROTOCOL } from './direct/peer-exchange.js'
 import { PLACEMENT_PROTOCOL, PlacementProtocol } from './direct/placement.js'
 import { BRIEF_STATUS_PROTOCOL, STATUS_PROTOCOL, StatusProtocol } from './direct/status.js'

@@ -1,6 +1,5 @@
 // The libp2p node: transports, encryption, discovery, and settings that avoid libp2p's pitfalls.
-import { maxMembers } from '../protocol/core/ledger/crowd.js'
-import './polyfill.js'
+
 import { privateKeyFromProtobuf } from '@libp2p/crypto/keys'
 import { identify, identifyPush } from '@libp2p/identify'
 import type { PeerInfo } from '@libp2p/interface'
@@ -9,6 +8,7 @@ import { preSharedKey } from '@libp2p/pnet'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p, type Libp2p, type Libp2pOptions } from 'libp2p'
 import { UserError } from '../base/user-error.js'
+import { maxMembers } from '../protocol/core/ledger/crowd.js'
 import { isByKey, isLoopbackOnly } from '../protocol/ports/paths.js'
 import type { AdmissionControl } from './admission/admission-control.js'
 import type { Gater } from './admission/connection-gater.js'

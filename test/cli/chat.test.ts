@@ -1,6 +1,7 @@
 // Conversations with a model: what the model gets as its prompt, and what the user sees.
 import assert from 'node:assert/strict'
 import { PassThrough, Readable } from 'node:stream'
+import { text } from 'node:stream/consumers'
 import { chat } from '../../src/cli/chat.js'
 import { Io } from '../../src/cli/io.js'
 import { chatml } from '../../src/data/chat/chatml.js'
@@ -53,8 +54,7 @@ async function talk(
     { trained, trainer, context, order: { length: 20, seed: 1, temperature: 0 }, system, ...more },
     question,
   )
-  const shown = (stream: PassThrough) => String(stream.read() ?? '')
-  return { prompts, shown: shown(stdout), told: shown(stderr) }
+  return { prompts, shown: await text(stdout.end()), told: await text(stderr.end()) }
 }
 
 describe('A conversation with a model', () => {

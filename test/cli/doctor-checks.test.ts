@@ -1,6 +1,6 @@
 // How `skein doctor` grades what it finds: results, figures and remedies.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type Check, firstReason, wouldWork } from '../../src/cli/output/doctor-check.js'
 import { checksOf } from '../../src/cli/output/doctor-checks.js'
 import type { Fact } from '../../src/peer/doctor/facts.js'
@@ -113,7 +113,7 @@ describe('The verdicts of skein doctor', () => {
     assert.match(clocks(-400_000), /^warn .* 400 s behind/)
   })
 
-  it('compare the memory and disk space needed with what is available', () => {
+  it('compare the memory and disk space needed with what is available', async () => {
     const plan = {
       parameters: 1,
       optimizer: 1,
@@ -130,7 +130,7 @@ describe('The verdicts of skein doctor', () => {
       only({ about: 'memory', plan: { ...plan, total: 5, available: 5 } }).what,
       /planned: parameters 1 B, optimizer 1 B/,
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(1e12), fc.nat(1e12), (freeBytes, neededBytes) => {
         const { ok } = only({ about: 'disk', folder: 'f', space: { freeBytes, neededBytes, keeps: '' } })
         assert.equal(ok, neededBytes <= freeBytes ? 'pass' : 'fail')

@@ -226,7 +226,7 @@ describe('An export', () => {
       {},
     )
     assert.equal((await answer(args, { folder: place.folder, io })).code, 0)
-    const shown = String(screen.read())
+    const shown = Buffer.concat(await screen.end().toArray()).toString()
     assert.deepEqual([shown.length > 20, controls(shown)], [true, 0])
     assert.equal(safeJson('\u001b\u009b'), '"\\u001b\\u009b"')
   })

@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
-import { nodeFlags } from '../support/v8-flags.js'
 
 export const script = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 export const realMain = script('../../bin/main.js')
@@ -51,7 +50,7 @@ export function start(
   env: NodeJS.ProcessEnv = {},
 ): Running {
   return watched(
-    spawn(process.execPath, [...nodeFlags, main, ...args], {
+    spawn(process.execPath, [main, ...args], {
       cwd: folder,
       env: { ...process.env, ...env },
       stdio: ['ignore', 'pipe', 'pipe'],

@@ -1,7 +1,9 @@
 // Creates folders with files for the corpus tests.
+
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { zstdCompressSync } from 'node:zlib'
 import { parquetWriteBuffer } from 'hyparquet-writer'
 import type { Text } from '../../src/data/corpus/text-builder.js'
 
@@ -31,23 +33,7 @@ export const parquetOf = (columns: Readonly<Record<string, unknown[]>>, rowGroup
     }),
   )
 
-const mostOfBlock = 2 ** 17
-
-/** A zstd frame with uncompressed blocks (RFC 8878), because Node 20 cannot compress zstd itself. */
-export function zstdOf(bytes: Uint8Array): Uint8Array {
-  // Magic number; single segment with a size of four bytes.
-  const head = Buffer.from([0x28, 0xb5, 0x2f, 0xfd, 0xa0, 0, 0, 0, 0])
-  head.writeUInt32LE(bytes.length, 5)
-  const parts: Uint8Array[] = [head]
-  for (let start = 0; start < bytes.length; start += mostOfBlock) {
-    const block = bytes.subarray(start, start + mostOfBlock)
-    const isLast = start + mostOfBlock >= bytes.length
-    const header = Buffer.alloc(3)
-    header.writeUIntLE((block.length << 3) | Number(isLast), 0, 3)
-    parts.push(header, block)
-  }
-  return Buffer.concat(parts)
-}
+export const zstdOf = (bytes: Uint8Array): Uint8Array => zstdCompressSync(bytes)
 
 /** The whole text. */
 export const wholeText = (text: Text): Uint8Array => text.subarray(0, text.length)

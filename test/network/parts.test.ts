@@ -2,7 +2,7 @@
 // gossip cache, topics.
 import assert from 'node:assert/strict'
 import { peerIdFromString } from '@libp2p/peer-id'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { runId } from '../../src/base/ids.js'
 import { Gater } from '../../src/network/admission/connection-gater.js'
 import { RequestWindow, WINDOW_BYTES } from '../../src/network/bulk/request-window.js'
@@ -15,12 +15,12 @@ import { HIGH, LOW } from './ordered-ids.js'
 import { OTHER_RUN, RUN } from './peers.js'
 
 describe('A request window', () => {
-  it('never exceeds its size by more than a chunk, and always has room when nothing is pending', () => {
+  it('never exceeds its size by more than a chunk, and always has room when nothing is pending', async () => {
     const chunk = 256 * 1024
     const frames = fc.array(
       fc.record({ bytes: fc.integer({ min: 1, max: chunk }), ms: fc.integer({ min: 0, max: 300 }) }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(frames, (arrivals) => {
         let nowMs = 0
         const window = new RequestWindow(() => nowMs)

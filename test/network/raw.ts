@@ -1,8 +1,5 @@
 // A bare libp2p node, for sending data that no mesh would send.
 
-import { muxer } from '../../src/network/flow/muxer.js'
-import { connectionSettings } from '../../src/network/node.js'
-import '../../src/network/polyfill.js'
 import { type GossipSub, gossipsub } from '@chainsafe/libp2p-gossipsub'
 import { identify } from '@libp2p/identify'
 import type { Connection, Stream } from '@libp2p/interface'
@@ -12,6 +9,8 @@ import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import * as lengthPrefixed from 'it-length-prefixed'
 import { createLibp2p, type Libp2p } from 'libp2p'
 import { type PeerId, peerId } from '../../src/base/ids.js'
+import { muxer } from '../../src/network/flow/muxer.js'
+import { connectionSettings } from '../../src/network/node.js'
 import { closePeers, type Peer } from './peers.js'
 import { closePorts } from './ports.js'
 

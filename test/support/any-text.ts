@@ -1,5 +1,5 @@
 // Any text for laws: what fast-check calls `binary` looks at every character there is before it draws the first.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 /** Every character but halves of surrogate pairs, which no text in UTF-8 has. */
 const character = fc

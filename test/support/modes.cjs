@@ -2,7 +2,7 @@
 
 const minutes = 60_000
 const support = (...names) => names.map((name) => `./dist/test/support/${name}.js`)
-const usual = support('v8-flags', 'stacks', 'seeds', 'mock-timers', 'left-behind')
+const usual = support('v8-flags', 'stacks', 'seeds', 'left-behind')
 const inRealTime = [...usual, ...support('priority', 'no-extra-certificates')]
 /** Other programs may leave handles open, so mocha exits by itself. Timeouts only end a test that hangs. */
 const alone = { require: [], exit: true, timeout: 10 * minutes }

@@ -1,2 +1,2 @@
-// Loaded by mocha for tests that stay on this machine. Reading extra certificates triples the time in which Node 20 starts.
+// Loaded by mocha for tests that stay on this machine. Reading extra certificates delays the start of every process.
 delete process.env.NODE_EXTRA_CA_CERTS

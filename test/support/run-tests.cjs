@@ -2,7 +2,6 @@
 // A name is a job, a mode, `benchmarks`, or whole words of a path, such as `soak` or `peer/tab`.
 const { spawn } = require('node:child_process')
 const { once } = require('node:events')
-const { delimiter, join } = require('node:path')
 const picomatch = require('picomatch')
 const { modes, mochaOptions } = require('./modes.cjs')
 const { jobs, suites, quick, benchmarks } = require('./suites.cjs')
@@ -38,20 +37,18 @@ function select(names, pattern) {
 }
 
 /** @param {(text: Buffer) => void} [collect] gets the output instead of the terminal */
-async function run({ job, mode, files, newestNode }, options, collect) {
+async function run({ job, mode, files }, options, collect) {
   const { spec, ...configured } = mochaOptions(mode, files)
   const flags = Object.entries(configured).flatMap(([key, value]) =>
     [value].flat().map((one) => `--${key.replace(/[A-Z]/g, '-$&').toLowerCase()}=${one}`),
   )
-  const newest = newestNode && process.env.SKEIN_NEWEST_NODE
   const mocha = spawn(
-    newest ? join(newest, 'node') : process.execPath,
+    process.execPath,
     ['node_modules/mocha/bin/mocha.js', '--no-config', ...flags, ...options, ...spec],
     {
       env: {
         ...process.env,
         SKEIN_TEST_MODE: mode,
-        ...(newest && { PATH: newest + delimiter + process.env.PATH }),
       },
       stdio: collect ? ['ignore', 'pipe', 'pipe'] : 'inherit',
     },

@@ -25,7 +25,7 @@ export class ContentHasher {
   }
 
   update(piece: Uint8Array): void {
-    for (let at = 0; at < piece.byteLength; ) {
+    for (let at = 0; at < piece.byteLength;) {
       const part = piece.subarray(at, at + this.#chunkBytes - this.#chunkHas)
       at += part.byteLength
       // For small content, creating an incremental hash takes longer than the hashing.
@@ -99,7 +99,7 @@ async function nameIn(file: FileHandle, bytes: number): Promise<Hash> {
   const hasher = new ContentHasher(bytes)
   // Reuse one buffer: the memory of a new one for each slice of a large file would be freed late.
   const room = new Uint8Array(Math.min(bytes, sliceBytes))
-  for (let at = 0; at < bytes; ) {
+  for (let at = 0; at < bytes;) {
     const { bytesRead } = await file.read(room, 0, Math.min(room.length, bytes - at), at)
     if (bytesRead === 0) throw new Error('The file became shorter while it was being hashed.')
     hasher.update(room.subarray(0, bytesRead))

@@ -1,5 +1,4 @@
-// How many cores this process may keep busy. In a container limited to two cores, Node 20 still reports all
-// those of the machine.
+// How many cores this process may keep busy. A container's limit may be set on any control group above its own.
 import { availableParallelism } from 'node:os'
 import { type ControlGroup, controlGroups, type ReadText, readText } from './control-groups.js'
 

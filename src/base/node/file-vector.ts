@@ -26,7 +26,7 @@ export const contentIn = (descriptor: number, bytes: number) => ({
 })
 
 export function writeTo(descriptor: number, values: Float32Array | Uint8Array, position: number): void {
-  for (let done = 0; done < values.byteLength; )
+  for (let done = 0; done < values.byteLength;)
     done += writeSync(descriptor, values, done, Math.min(maxBytes, values.byteLength - done), position + done)
 }
 
@@ -38,7 +38,7 @@ export async function readInto<Values extends Float32Array | Uint8Array>(
 ): Promise<Values> {
   const descriptor = typeof file === 'string' ? openSync(file, 'r') : file
   try {
-    for (let done = 0; done < values.byteLength; ) {
+    for (let done = 0; done < values.byteLength;) {
       const part = new Uint8Array(
         values.buffer,
         values.byteOffset + done,

@@ -87,7 +87,7 @@ export class ServiceThread<Service, Progress = object> {
       if ('error' in message) call.reject((id === undefined ? deserialize : deserializeError)(message.error))
       else call.resolve(message.result)
     })
-    this.#worker.on('error', (error) => this.#end(died(error.message, error)))
+    this.#worker.on('error', (error: Error) => this.#end(died(error.message, error)))
     this.#worker.on('exit', (code) => this.#end(died(`it exited with code ${code}`, undefined, code)))
     this.#exited = new Promise((resolve) => this.#worker.on('exit', resolve))
     this.#refIfPending()

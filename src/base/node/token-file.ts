@@ -44,7 +44,7 @@ class TokensInFile implements Tokens {
     const length = Math.max(0, Math.min(end, this.length) - begin)
     const bytes = new Uint8Array(length * this.BYTES_PER_ELEMENT)
     this.#file ??= this.place.descriptor ?? openSync(this.place.path, 'r')
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const from = (this.place.begin + begin) * this.BYTES_PER_ELEMENT + at
       const read = readSync(this.#file, bytes, at, bytes.length - at, from)
       if (read === 0) throw new Error(`${this.place.path} ends before token ${this.place.begin + end}`)

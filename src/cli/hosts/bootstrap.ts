@@ -114,8 +114,7 @@ async function serve(mark: string): Promise<void> {
 
 /** One line for `sh`. It answers call 0, with an error that has Node's version and path if none fits. */
 export function startScript(): string {
-  const [major, minor] = oldestNode
-  const check = `v=process.versions.node.split(".");process.exit(v[0]*1000+ +v[1]<${major * 1000 + minor}?1:0)`
+  const check = `process.exit(parseInt(process.versions.node)<${oldestNode}?1:0)`
   const source = `eval(${JSON.stringify(`(${serve})(${JSON.stringify(MARK)})`)})`
   return [
     `fits() { node -e '${check}' </dev/null >/dev/null 2>&1; }`,

@@ -197,7 +197,7 @@ const isStranded = (check: HostCheck): boolean => check.route === undefined && i
 /** Connects hosts to those that have a route, for as long as that adds any. */
 async function routeThroughMembers(checks: readonly HostCheck[]): Promise<void> {
   const hasRoute = ({ route, problem }: HostCheck) => route !== undefined && problem === undefined
-  for (let members = checks.filter(hasRoute); members.length > 0; ) {
+  for (let members = checks.filter(hasRoute); members.length > 0;) {
     const stranded = checks.filter(isStranded)
     await forEachHealthy(stranded, async (check) => {
       const distance = ({ host }: HostCheck) =>

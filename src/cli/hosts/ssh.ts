@@ -147,7 +147,7 @@ export function nodeError(host: Host, found: string): UserError {
     version === ''
       ? 'Node is not installed, or not in the PATH'
       : `Node ${version} is too old (${path.join(' ')})`,
-    `install Node ${oldestNode.join('.')} or newer, for example with nvm; if a login there has one, skein could not follow the start-up files, so add its folder to PATH in ~/.profile`,
+    `install Node ${oldestNode} or newer, for example with nvm; if a login there has one, skein could not follow the start-up files, so add its folder to PATH in ~/.profile`,
   )
 }
 

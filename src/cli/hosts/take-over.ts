@@ -14,8 +14,7 @@ import { type RecoveryPlan, recover } from '../forced-recovery.js'
 import type { HostRecord } from './host-records.js'
 
 export type Decision =
-  | { readonly kind: 'unneeded' | 'safe' }
-  | { readonly kind: 'unsure'; readonly why: string }
+  { readonly kind: 'unneeded' | 'safe' } | { readonly kind: 'unsure'; readonly why: string }
 
 /**
  * @param absent the earlier peers on hosts that are not started now

@@ -221,7 +221,7 @@ class Helper {
     const exited = new AbortController()
     void Promise.allSettled([ended]).then(() => exited.abort())
     const over = AbortSignal.any([this.stop, exited.signal])
-    for (let idleMs = 0; idleMs < DESERTED_MS; ) {
+    for (let idleMs = 0; idleMs < DESERTED_MS;) {
       await pause(WATCH_MS, over)
       if (over.aborted) return null
       if (!this.#isWithinHours()) return "this machine's hours are over"

@@ -126,7 +126,7 @@ async function readLocal(path: string, start: number, end: number): Promise<Uint
 function readAtOnce(path: string, start: number, bytes: Uint8Array): void {
   const file = openSync(path, 'r')
   try {
-    for (let at = 0; at < bytes.length; ) at += some(readSync(file, bytes, at, bytes.length - at, start + at))
+    for (let at = 0; at < bytes.length;) at += some(readSync(file, bytes, at, bytes.length - at, start + at))
   } finally {
     closeSync(file)
   }
@@ -135,7 +135,7 @@ function readAtOnce(path: string, start: number, bytes: Uint8Array): void {
 async function readSlowly(path: string, start: number, bytes: Uint8Array): Promise<void> {
   const file = await open(path, 'r')
   try {
-    for (let at = 0; at < bytes.length; )
+    for (let at = 0; at < bytes.length;)
       at += some((await file.read(bytes, at, bytes.length - at, start + at)).bytesRead)
   } finally {
     await file.close()

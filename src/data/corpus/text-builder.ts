@@ -151,7 +151,7 @@ class TextInFile implements Text {
   #read(begin: number, end: number): Uint8Array<ArrayBuffer> {
     const length = Math.max(0, end - begin)
     const bytes = length <= windowBytes ? this.#room.subarray(0, length) : new Uint8Array(length)
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const read = readSync(this.file, bytes, at, bytes.length - at, begin + at)
       if (read === 0) throw new Error('A text became shorter while it was being read.')
       at += read
@@ -166,7 +166,7 @@ class TextInFile implements Text {
 
   #write(bytes: Uint8Array): void {
     try {
-      for (let at = 0; at < bytes.length; ) at += writeSync(this.file, bytes, at)
+      for (let at = 0; at < bytes.length;) at += writeSync(this.file, bytes, at)
     } catch (error) {
       // The system does not name the file of a failed write.
       throw Object.assign(error as Error, { path: this.path })

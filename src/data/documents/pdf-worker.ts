@@ -34,14 +34,6 @@ globalThis.Uint8Array = new Proxy(Uint8Array, {
   },
 })
 
-// PDF.js needs this method to hand over a font, and Node 20 lacks it. It only ever shortens a buffer.
-if (!('transferToFixedLength' in ArrayBuffer.prototype))
-  Object.defineProperty(ArrayBuffer.prototype, 'transferToFixedLength', {
-    value(this: ArrayBuffer, length: number) {
-      return this.slice(0, length)
-    },
-  })
-
 // PDF.js reports lost text only to the console.
 console.warn = (message: string) => {
   if (/loadFont - \w+ failed/.test(message)) fault = 'font'
@@ -58,12 +50,13 @@ const reader = {
     fault = undefined
     const task = getDocument({
       data,
-      isEvalSupported: false,
       useSystemFonts: true,
       useWasm: false,
       // Looking up fonts must not decode pictures, apart from the letters of bitmap fonts.
       maxImageSize: 512 * 512,
       disableFontFace: true,
+      // Among them is the font's name.
+      fontExtraProperties: true,
     })
     try {
       const pdf = await task.promise

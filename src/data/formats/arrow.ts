@@ -115,7 +115,7 @@ interface Message {
 async function* messagesOf(file: DataFile): AsyncGenerator<Message, void, undefined> {
   const { bytes, read } = file
   const start = Buffer.from(await read(0, Math.min(bytes, magicBytes))).toString('latin1')
-  for (let at = start.startsWith(magic) ? magicBytes : 0; at + 8 <= bytes; ) {
+  for (let at = start.startsWith(magic) ? magicBytes : 0; at + 8 <= bytes;) {
     const headBytes = new DataView((await read(at, at + 8)).slice().buffer).getInt32(4, true)
     if (headBytes === 0) return
     const end = at + 8 + headBytes

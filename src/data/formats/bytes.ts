@@ -64,7 +64,7 @@ async function* gunzipped(name: string, bytes: ByteStream, chunkSize: number): B
   } catch (error) {
     if (!isZlibError(error)) throw error
     // How much is still buffered depends on the reader's pace, so dropping it would give each machine another text.
-    if (unpacked.readableLength > 0) yield unpacked.read()
+    while (unpacked.readableLength > 0) yield unpacked.read()
     throw brokenPacking(name, 'gzip', (error as Error).message)
   }
 }

@@ -2,9 +2,11 @@
 import { type ColumnChunk, type DecodedArray, readOffsetIndex } from 'hyparquet'
 import { parquetHeader, readPage } from 'hyparquet/src/column.js'
 import { convert } from 'hyparquet/src/convert.js'
+import { getMaxDefinitionLevel } from 'hyparquet/src/schema.js'
 import pLimit from 'p-limit'
 import { sum } from '../../base/statistics.js'
 import type { DataFile } from '../corpus/data-file.js'
+import { type ColumnValues, DecodedRows } from './parquet-levels.js'
 
 /** A header may quote its page's least and greatest value, which writers usually limit to 4 kB each. */
 const headerBytes = 2 ** 14
@@ -33,8 +35,8 @@ export class ColumnPages {
   readonly #pages: Page[] = []
   #fetched: { start: number; bytes: Uint8Array } = { start: 0, bytes: new Uint8Array() }
   #dictionary?: DecodedArray
-  /** The values from `row` on. Those before `endRow` are complete, and `page` continues them. */
-  #decoded = { values: [] as unknown[], row: 0, endRow: 0, page: 0 }
+  /** The rows before `endRow` are complete, and `page` continues them. */
+  #decoded: { rows: DecodedRows; endRow: number; page: number }
 
   constructor(
     private readonly read: DataFile['read'],
@@ -44,6 +46,7 @@ export class ColumnPages {
   ) {
     const { dictionary_page_offset, data_page_offset, total_compressed_size, encoding_stats } =
       chunk.meta_data!
+    this.#decoded = { rows: this.#rowsFrom(0), endRow: 0, page: 0 }
     this.#start = Number(dictionary_page_offset || data_page_offset)
     this.#end = this.#start + Number(total_compressed_size)
     const kinds = encoding_stats?.filter(({ page_type }) => page_type !== 'DICTIONARY_PAGE') ?? []
@@ -63,33 +66,38 @@ export class ColumnPages {
   }
 
   /** The values of these rows, which must come after those of the last call. */
-  async values(from: number, to: number): Promise<unknown[]> {
+  async values(from: number, to: number): Promise<ColumnValues> {
     while (this.#decoded.endRow < to) {
-      const { values, row, endRow, page: index } = this.#decoded
+      const { endRow, page: index } = this.#decoded
       const page = await this.#page(index)
       if (page === undefined) throw new Error(`its column ${this.decoder.pathInSchema[0]} lacks some rows`)
-      const first = page.endRow <= from ? page.endRow : Math.min(from, endRow)
-      const kept = values.slice(first - row)
-      if (!(page.endRow <= from)) await decoding(() => this.#decode(page, kept))
+      const isSkipped = page.endRow <= from
+      const rows = isSkipped ? this.#rowsFrom(page.endRow) : this.#decoded.rows
+      rows.takeUpTo(Math.min(from, endRow))
+      if (!isSkipped) await decoding(() => this.#decode(page, rows))
       // The last list of a page without a count may go on in the next one.
-      const open = first + kept.length !== page.endRow && page.end < this.#end ? 1 : 0
-      this.#decoded = { values: kept, row: first, endRow: first + kept.length - open, page: index + 1 }
+      const open = rows.end !== page.endRow && page.end < this.#end ? 1 : 0
+      this.#decoded = { rows, endRow: rows.end - open, page: index + 1 }
     }
-    return this.#decoded.values.slice(from - this.#decoded.row, to - this.#decoded.row)
+    this.#decoded.rows.takeUpTo(from)
+    return this.#decoded.rows.takeUpTo(to)
   }
 
-  async #decode({ start, end }: Page, values: unknown[]): Promise<void> {
+  #rowsFrom(row: number): DecodedRows {
+    return new DecodedRows(row, getMaxDefinitionLevel(this.decoder.schemaPath))
+  }
+
+  async #decode({ start, end }: Page, rows: DecodedRows): Promise<void> {
     const reader = readerOf(await this.#bytes(start, end))
     const header = parquetHeader(reader)
     const { encoding, num_values: count } = (header.data_page_header ?? header.data_page_header_v2)!
     if (count === 0) return
     if (encoding.endsWith('_DICTIONARY') && this.#dictionary === undefined) {
       const entries = readerOf(await this.#bytes(this.#start, this.#pages[0].start))
-      const { data } = readPage(entries, parquetHeader(entries), this.decoder, undefined, undefined, 0)
+      const { data } = readPage(entries, parquetHeader(entries), this.decoder, undefined, 0)
       this.#dictionary = convert(data!, this.decoder)
     }
-    const { data } = readPage(reader, header, this.decoder, this.#dictionary, values, 0)
-    if (data !== values) for (const value of data!) values.push(value)
+    rows.add(readPage(reader, header, this.decoder, this.#dictionary, 0))
   }
 
   /** Finds a data page in the index, or else by going from header to header. */
@@ -107,7 +115,7 @@ export class ColumnPages {
           endRow: Number(all[i + 1]?.first_row_index ?? this.rows),
         })
     }
-    for (let start = pages.at(-1)?.end ?? this.#start; pages.length <= index && start < this.#end; ) {
+    for (let start = pages.at(-1)?.end ?? this.#start; pages.length <= index && start < this.#end;) {
       const { end, type, data_page_header: v1, data_page_header_v2: v2 } = await this.#header(start)
       const values = (v1 ?? v2)?.num_values
       // pyarrow 10 gives the values of lists as their rows, which shows on the first page.

@@ -6,9 +6,9 @@ import {
   parquetMetadataAsync,
   parquetSchema,
 } from 'hyparquet'
-import { assembleNested } from 'hyparquet/src/assemble.js'
+import { assembleColumn } from 'hyparquet/src/assemble.js'
 import { DEFAULT_PARSERS } from 'hyparquet/src/convert.js'
-import { getTreePath } from 'hyparquet/src/schema.js'
+import { getTreePath, isFlatColumn } from 'hyparquet/src/schema.js'
 import { compressors } from 'hyparquet-compressors'
 import { LRUCache } from 'lru-cache'
 import { sum } from '../../base/statistics.js'
@@ -89,9 +89,10 @@ export async function* rowsOfParquet(
     const rows = Array.from({ length: end - start }, (): ParquetRow => ({}))
     for (const tree of trees) {
       const [column, isExact] = [tree.element.name, exact.includes(tree.element.name)]
-      if (tree.children.length > 0) assembleNested(cells, tree, isExact ? exactParsers : DEFAULT_PARSERS)
-      for (const [i, cell] of cells.get(column)!.entries())
-        rows[i][column] = isExact ? exactValue(cell, tree) : cell
+      const values = isFlatColumn([root, tree])
+        ? cells.get(column)!.data[0]
+        : assembleColumn(tree, cells, isExact ? exactParsers : DEFAULT_PARSERS, start, end)
+      for (const [i, cell] of values.entries()) rows[i][column] = isExact ? exactValue(cell, tree) : cell
     }
     return rows
   }

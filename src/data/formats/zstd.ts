@@ -1,4 +1,4 @@
-// Unpacks zstd with its reference decoder in WebAssembly, because Node has one only from version 22.15.
+// Unpacks zstd with its reference decoder in WebAssembly, because Node's silently ends at damage between two frames.
 //
 // The package's own classes overlook a file that is cut short and cannot pause, so this calls its module directly.
 
@@ -42,7 +42,7 @@ export async function* unpackedZstd(name: string, pieces: AsyncIterable<Uint8Arr
   /** The first bytes of the current frame, and how much it has given. */
   let [header, given] = [[] as number[], 0]
   for await (const piece of pieces)
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       const isHeader = header.length < 6
       const next = piece.subarray(at, at + (isHeader ? 6 - header.length : inputBytes))
       if (isHeader) header.push(...next)

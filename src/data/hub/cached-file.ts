@@ -60,7 +60,7 @@ export function cachedFile(
   }
   const read = async (start: number, end: number): Promise<Uint8Array> => {
     const taken = new Uint8Array(end - start)
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const index = Math.floor(at / blockBytes)
       const from = index * blockBytes
       const part = (await blockAt(index)).subarray(at - from, end - from)

@@ -31,7 +31,7 @@ export async function examplesIn(
   for (const [index, start] of documentStarts.entries()) {
     const last = documentStarts[index + 1] ?? text.length
     const known = conversationHashes?.[index]
-    for (let begin = start; begin < last; ) {
+    for (let begin = start; begin < last;) {
       const isWhole = known !== undefined || last - begin <= 2 * passageBytes
       const end = isWhole ? last : passageEnd(text, begin, passageBytes)
       hashes.push(known ?? hashOfText(text.subarray(begin, end)))
@@ -85,7 +85,7 @@ export function rangesOf(examples: Examples, indices: readonly number[]): Range[
 export function sampleOf(examples: Examples, bytes: number): number[] {
   const { length } = examples.hashes
   const sample: number[] = []
-  for (let taken = 0; taken < bytes && sample.length < length; ) {
+  for (let taken = 0; taken < bytes && sample.length < length;) {
     const index = permute(sample.length, length, stream.validation)
     sample.push(index)
     taken += bytesOf(examples, index)

@@ -173,7 +173,7 @@ export function withoutLastNewlines(text: Text, begin: number, end: number): num
 
 /** Divides a text into pieces that can be tokenized separately with the same result as the whole. */
 export function* piecesOf(text: Text, begin = 0, end = text.length): Generator<Uint8Array> {
-  for (let at = begin; at < end; ) {
+  for (let at = begin; at < end;) {
     // One byte extra, because a piece may end right before it.
     const here = text.subarray(at, Math.min(end, at + pieceBytes + 1))
     const length = here.length > pieceBytes ? breakBefore(here, pieceBytes, 0) : here.length

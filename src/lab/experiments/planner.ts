@@ -165,7 +165,7 @@ async function shortestRounds(
   [shortest, longest]: readonly [number, number],
 ): Promise<Choice> {
   let shorter: Choice | null = null
-  for (let localSteps = shortest; localSteps <= longest; ) {
+  for (let localSteps = shortest; localSteps <= longest;) {
     const rate = await rateOf(localSteps)
     const isBusy = rate.utilisation >= busy
     const isTogether = rate.exchange !== null && rate.exchange <= 1

@@ -102,13 +102,14 @@ export function timelineChart(name: string, whose: string, rounds: readonly Trai
   const shown = rounds.slice(0, roundsShown * workers.size)
   const some = shown.length < rounds.length ? `, the first ${shown.length} of ${rounds.length} rounds` : ''
   const y = { field: 'worker', type: 'nominal', title: null } as const
+  const outcomes = { domain: ['applied', 'not applied'], range: [0.85, 0.2] }
   const toldByLeader = {
     color: { field: 'shard', type: 'nominal', title: 'shard' },
     opacity: {
       field: 'outcome',
       type: 'ordinal',
       title: null,
-      scale: { domain: ['applied', 'not applied'], range: [0.85, 0.2] },
+      scale: outcomes,
     },
   } as const
   return {

@@ -66,7 +66,7 @@ export class Vocabulary {
     const found: { name: string; clause: number; isDenied: boolean }[] = []
     const negated = new Set<number>()
     let otherWords = 0
-    for (let at = 0; at < words.length; ) {
+    for (let at = 0; at < words.length;) {
       const { word, clause } = words[at]
       const isArticle = /^[ai]$/.test(word) && words[at + 1]?.clause === clause
       const phrase = this.#phrases

@@ -1,5 +1,4 @@
 // Ed25519 keys of peers and invitations, using libp2p's implementation.
-import '../polyfill.js'
 import { generateKeyPairFromSeed, privateKeyFromProtobuf } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'

@@ -247,7 +247,7 @@ class Upload {
   async #sendChunk(index: number): Promise<void> {
     const bytes = await this.local.read(index)
     const header = Uint8Array.of(PIECE, index >> 8, index & 255)
-    for (let at = 0; at < bytes.byteLength && !this.#ended; ) {
+    for (let at = 0; at < bytes.byteLength && !this.#ended;) {
       await this.budget()
       const length = Math.min(bytes.byteLength - at, this.pieceBytes())
       send(this.stream, new Uint8ArrayList(header, bytes.subarray(at, at + length)))

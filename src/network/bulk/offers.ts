@@ -127,7 +127,7 @@ export const viewOf = (bytes: Uint8Array): BulkContent => ({
 /** Reads the whole content to hash its chunks. */
 async function read(content: BulkContent, waiting: Offer['waiting']): Promise<ChunkList> {
   const hasher = new ContentHasher(content.bytes)
-  for (let at = 0; at < content.bytes; ) {
+  for (let at = 0; at < content.bytes;) {
     const end = Math.min(content.bytes, at + 2 ** 20)
     hasher.update(await content.read(at, end))
     at = end

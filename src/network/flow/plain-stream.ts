@@ -1,5 +1,4 @@
 // A plain libp2p stream without any of our code, as a baseline for transfer speed.
-import '../polyfill.js'
 import { noise } from '@libp2p/noise'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'

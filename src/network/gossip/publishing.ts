@@ -48,7 +48,7 @@ export class Publisher {
     if (!fitsGossip(manifest)) return
     const published = { run, topic, manifest, payload }
     const group = new PacingGroup((peer) => this.gossip.waitForRoom(peer), this.#lagging)
-    for (let index = 0; index < manifest.chunks.length; ) {
+    for (let index = 0; index < manifest.chunks.length;) {
       for (const peer of await group.next(this.gossip.subscribers(topic)))
         void this.#sendSeparately(peer, published, index)
       index += await this.#send(published, index, (peer) => group.has(peer))
@@ -59,7 +59,7 @@ export class Publisher {
     const { topic, manifest } = published
     this.#lagging.add(peer)
     try {
-      for (let index = from; index < manifest.chunks.length; ) {
+      for (let index = from; index < manifest.chunks.length;) {
         await this.gossip.waitForRoom(peer)
         const subscribers = this.gossip.subscribers(topic)
         // With many subscribers, the others forward the chunks.

@@ -6,8 +6,7 @@ const ANSWER_MS = 2_000
 
 /** The router and its public address; or why there is none. */
 export type ForwardingRouter =
-  | { readonly router: string; readonly outside: string }
-  | { readonly reason: string }
+  { readonly router: string; readonly outside: string } | { readonly reason: string }
 
 /** Looks for a router that supports version 2 of the UPnP gateway protocol, without forwarding any ports. */
 export async function findForwardingRouter(): Promise<ForwardingRouter> {

@@ -91,7 +91,7 @@ class Probe {
 
   /** False after this much silence. While other data arrives, the answer may be queued behind it. */
   async isAnswered(silenceMs: number): Promise<boolean> {
-    for (let silent = 0; silent < INTERVALS && !this.#hasAnswer; ) {
+    for (let silent = 0; silent < INTERVALS && !this.#hasAnswer;) {
       const since = performance.now()
       await new Promise((resolve) => setTimeout(resolve, silenceMs / INTERVALS))
       silent = this.connection.streams.some((stream) => lastArrival(stream) >= since) ? 0 : silent + 1

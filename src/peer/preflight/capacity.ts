@@ -1,5 +1,4 @@
-// Refuses a model that is too large for this version of Node or for the disk, before the run depends on this peer.
-import { constants } from 'node:buffer'
+// Refuses a model that is too large for the disk, before the run depends on this peer.
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gigabytes } from '../../base/gigabytes.js'
@@ -9,16 +8,6 @@ import { spaceIn, storedBy } from '../doctor/disk.js'
 import type { Reporter } from '../reporter.js'
 
 const vectorBytes = (parameters: number): number => Float32Array.BYTES_PER_ELEMENT * parameters
-
-/** @param maxBytes of one array: 4 GiB before Node 22 @throws UserError */
-export function checkNodeHolds(parameters: number, maxBytes: number = constants.MAX_LENGTH): void {
-  if (vectorBytes(parameters) <= maxBytes) return
-  throw new UserError(
-    'engine',
-    `the trained parameters take ${gigabytes(vectorBytes(parameters))}, but an array of Node ${process.versions.node} holds at most ${gigabytes(maxBytes)}`,
-    'install Node 22 or later',
-  )
-}
 
 /**
  * A short run or a mere worker needs far less than the upper bound, so only a disk without room for one version
@@ -45,7 +34,6 @@ export async function checkCapacity(
   folder: string,
   reporter: Pick<Reporter, 'warn'>,
 ): Promise<void> {
-  checkNodeHolds(parameters)
   const space = await spaceIn(folder)
   if ('remedy' in space) throw new UserError('storage', space.what, space.remedy)
   // A resumed run has written much of what it needs already.

@@ -11,7 +11,6 @@ import { baseBytes, baseLayout } from '../../training/model/adapters/base-layout
 import { loraLayout } from '../../training/model/adapters/lora.js'
 import type { Decoder } from '../../training/model/pretrained/decoder.js'
 import { namesOf } from '../../training/model/pretrained/tensors.js'
-import { checkNodeHolds } from './capacity.js'
 
 /** The least memory that training needs. It leaves out activations, which depend on the data and can be kept small. */
 const leastBytes = (decoder: Decoder, adapter?: AdapterConfig): number =>
@@ -47,10 +46,7 @@ export function checkCanFit(
   hasJoined = false,
 ): void {
   const [needed, available] = [leastBytes(decoder, adapter), usableMemory(maxMemory)]
-  if (needed <= available) {
-    if (adapter === undefined) checkNodeHolds(namesOf(decoder).layout.size)
-    return
-  }
+  if (needed <= available) return
   const [has, more] =
     available === maxMemory
       ? [`--max-memory allows only ${gigabytes(available)}`, 'allow more with --max-memory']

@@ -52,7 +52,7 @@ export class Benchmarks {
     const { mesh, world, dispatch } = this.parts
     const maxBytes = Math.min(bytes, maxFillerBytes)
     this.#run(from, async () => {
-      for (let size = Math.ceil(firstShare * maxBytes); ; ) {
+      for (let size = Math.ceil(firstShare * maxBytes); ;) {
         const beganAt = world.now()
         await mesh.fetch({ kind: 'filler', bytes: size }, [from], null, { atMost: size })
         const ms = world.now() - beganAt

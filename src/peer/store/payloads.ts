@@ -128,7 +128,7 @@ async function readHashed(
     try {
       const bytes = new Uint8Array((await handle.stat()).size)
       const hasher = new ContentHasher(bytes.length)
-      for (let done = 0; done < bytes.length; ) {
+      for (let done = 0; done < bytes.length;) {
         const { bytesRead } = await handle.read(bytes, done, Math.min(pieceBytes, bytes.length - done), done)
         if (bytesRead === 0) throw new Error(`it ends at byte ${done}`)
         hasher.update(bytes.subarray(done, done + bytesRead))

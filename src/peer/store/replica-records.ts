@@ -40,7 +40,7 @@ function contentOf(piece: Piece): Uint8Array {
 export function piecesOf(record: Uint8Array): Piece[] {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
   const pieces: Piece[] = []
-  for (let offset = 0; offset < record.length; ) {
+  for (let offset = 0; offset < record.length;) {
     const start = offset + pieceHeaderBytes
     const end = start + (start <= record.length ? view.getUint32(offset + 1, true) : 0)
     if (end > record.length) throw new Error('a part extends past the end of its record')

@@ -80,7 +80,7 @@ export class VectorFiles {
     const bytes = bytesUnder(values)
     const descriptor = this.#descriptor(place)
     try {
-      for (let done = 0; done < bytes.length; ) {
+      for (let done = 0; done < bytes.length;) {
         const length = Math.min(pieceBytes, bytes.length - done)
         const count =
           descriptor === none ? 0 : readSync(descriptor, bytes, done, length, at * floatBytes + done)
@@ -101,7 +101,7 @@ export class VectorFiles {
   ): Promise<Uint8Array> {
     const descriptor = this.#descriptor(place)
     try {
-      for (let done = 0; done < bytes.length && descriptor !== none; ) {
+      for (let done = 0; done < bytes.length && descriptor !== none;) {
         const length = Math.min(pieceBytes, bytes.length - done)
         const { bytesRead } = await read(descriptor, bytes, done, length, from + done)
         // The system reuses the descriptor of a closed file.

@@ -67,8 +67,7 @@ export interface Admission {
 
 /** A visitor may ask for the status and test its connection, but gets no certificate and no data. */
 export type AdmissionDecision =
-  | { readonly admission: Admission; readonly isVisitor?: boolean }
-  | { readonly refusal: Refusal }
+  { readonly admission: Admission; readonly isVisitor?: boolean } | { readonly refusal: Refusal }
 
 export interface AdmissionPolicy {
   /** Whether this peer has entered its run. If so, it requests admission from every peer that it dials. */

@@ -221,7 +221,7 @@ describe('With --hosts,', () => {
 
   it('a Node that does not start is told apart from an old one and from none', () => {
     const [host] = parseHosts('north', '')
-    assert.match(nodeError(host, 'v24.16.0').message, /installed, but does not start/)
+    assert.match(nodeError(host, 'v26.0.0').message, /installed, but does not start/)
     assert.match(nodeError(host, 'v20.18.0').message, /too old/)
     assert.match(nodeError(host, '').message, /not installed/)
   })

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { tableFromArrays, tableToIPC } from '@uwdata/flechette'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { idOf } from '../../../src/base/tokens.js'
 import { chatml } from '../../../src/data/chat/chatml.js'
 import type { Message } from '../../../src/data/chat/conversation.js'
@@ -176,7 +176,7 @@ describe('A conversation', () => {
 })
 
 describe('Marks in a text', () => {
-  it('identify each part as learned or not, from any position', () => {
+  it('identify each part as learned or not, from any position', async () => {
     const parts = fc.array(
       fc.tuple(fc.string({ unit: 'binary' }), fc.string({ unit: 'binary', minLength: 1 })),
       { minLength: 1, maxLength: 5 },
@@ -202,7 +202,7 @@ describe('Marks in a text', () => {
       for (const span of spansOf(marked, begin, marked.length))
         for (let at = span.begin; at < span.end; at++) assert.equal(span.isLearned, isLearned[at])
     })
-    fc.assert(law)
+    await fc.assert(law)
   })
 })
 

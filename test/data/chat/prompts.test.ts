@@ -1,6 +1,6 @@
 // An answer is learned after exactly the tokens with which the model is asked, and skein says where an export will differ.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { idOf } from '../../../src/base/tokens.js'
 import { markedTexts } from '../../../src/data/chat/answers.js'
 import type { Message } from '../../../src/data/chat/conversation.js'
@@ -67,7 +67,7 @@ describe('The tokens before an answer', () => {
     ])
 
   for (const style of ['phi', 'llama', 'mistral', 'gemma'] as const)
-    it(`are those of its prompt, with a tokenizer like that of ${style}`, () => {
+    it(`are those of its prompt, with a tokenizer like that of ${style}`, async () => {
       const tokenizer = sentencePiece(style)
       const content = fc.stringMatching(/^[ \n]{0,2}[ab][ab \n]{0,4}$/)
       const law = fc.property(fc.array(content, { minLength: 6, maxLength: 6 }), (contents) => {
@@ -82,7 +82,7 @@ describe('The tokens before an answer', () => {
           [1, 3, 5].map((at) => [...tokenizer.encode(templateOf(source).ask(messages.slice(0, at)))]),
         )
       })
-      fc.assert(law, { numRuns: 40 })
+      await fc.assert(law, { numRuns: 40 })
     })
 
   it('decide whether it begins with a space', () => {
@@ -110,9 +110,9 @@ describe("A run's chat template", () => {
     assert.match(templateOf("{{ strftime_now('%Y') }}").write([]), /^\d{4}$/)
   })
 
-  it('takes any text as a variable, in place of an earlier value', () => {
+  it('takes any text as a variable, in place of an earlier value', async () => {
     const piece = fc.constantFrom('"', "'", '\\', '\n', '%}', '{{ 1 }}', '#}', 'é🪿', '$&', '\u001b')
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: piece }), (tone) =>
         assert.equal(
           templateOf(withVariables(withVariables('{{ tone }}', { tone: 1 }), { tone })).write([]),

@@ -1,7 +1,7 @@
 // A chat template may come from a stranger: it can fail, but neither crash nor hang whoever renders it.
 import assert from 'node:assert/strict'
 import { Template } from '@huggingface/jinja'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { UserError } from '../../../src/base/user-error.js'
 import { chatml } from '../../../src/data/chat/chatml.js'
 import { render } from '../../../src/data/chat/jinja/sandbox.js'
@@ -58,7 +58,7 @@ describe('A chat template', () => {
         (error) => error instanceof UserError && reason.test(error.message),
       ))
 
-  it('of a stored run writes what the library alone writes, or fails if that fails', () => {
+  it('of a stored run writes what the library alone writes, or fails if that fails', async () => {
     const small = fc.integer({ min: -4, max: 6 })
     const { value } = fc.letrec<{ value: string }>((tie) => ({
       value: fc.oneof(
@@ -107,7 +107,7 @@ describe('A chat template', () => {
         outcome(() => new Template(source).render({ messages })),
       )
     })
-    fc.assert(law)
+    await fc.assert(law)
   })
 
   it('may write a long conversation, and look back from each message', () => {

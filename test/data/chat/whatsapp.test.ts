@@ -1,6 +1,6 @@
 // WhatsApp chats as conversations with one person as the assistant.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { accountOf } from './marked.js'
 
 const read = (chat: string, speaker = 'ada l') => accountOf('chat.txt', chat, { speaker })
@@ -57,7 +57,7 @@ describe('A WhatsApp chat with a speaker', () => {
 
   it('teaches each of their replies once, and nothing that others wrote', () =>
     fc.assert(
-      fc.asyncProperty(fc.array(fc.constantFrom('Bo', 'Cy', 'Ada L'), { size: 'medium' }), async (more) => {
+      fc.property(fc.array(fc.constantFrom('Bo', 'Cy', 'Ada L'), { size: 'medium' }), async (more) => {
         const all = ['Bo', 'Bo', 'Ada L', ...more]
         const { texts } = await read(chatOf(...all.map((who, i) => `${who}: ${i}`)))
         const learned = texts.join().match(/«.*?»/gs)!.join().match(/\d+/g)!.map(Number)

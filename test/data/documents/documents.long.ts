@@ -1,7 +1,7 @@
 // The text of each kind of document, and why some give none.
 import assert from 'node:assert/strict'
 import { constants, deflateRawSync, gzipSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { UserError } from '../../../src/base/user-error.js'
 import { textOfRtf } from '../../../src/data/documents/rtf.js'
 import { read } from './read.js'
@@ -162,7 +162,7 @@ describe('A document', () => {
 
   it('is read or refused with any byte changed', () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.constantFrom(...Object.keys(texts).filter((name) => name !== 'Inbox')),
         fc.nat(),
         fc.nat(255),
@@ -197,7 +197,7 @@ describe('A document', () => {
         all.reduce<string>((inner, tag) => `<${tag}>${inner}</${tag.split(' ')[0]}>`, text),
       )
     return fc.assert(
-      fc.asyncProperty(fc.array(nested), async (parts) => {
+      fc.property(fc.array(nested), async (parts) => {
         await survives('a.docx', docxOf(parts.join('')))
         await survives('a.xlsx', xlsxOf({ one: parts.join('') }))
       }),

@@ -1,7 +1,7 @@
 // Every field of a record becomes part of the conversation or is named, whatever the format.
 import assert from 'node:assert/strict'
 import { tableFromArrays, tableToIPC } from '@uwdata/flechette'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import Papa from 'papaparse'
 import { UnusableConversation } from '../../../src/data/chat/conversation.js'
 import { conversationIn } from '../../../src/data/chat/record.js'
@@ -260,7 +260,7 @@ describe('A record', () => {
     assert.deepEqual([account.length, account[0]], [13, '38 conversations: other reasons'])
   })
 
-  it('of any content is a conversation, a reason, or nothing', () => {
+  it('of any content is a conversation, a reason, or nothing', async () => {
     const key = fc.constantFrom(
       ...'messages prompt chosen output history system tools label role from content parts tool_calls function name arguments type text mapping message children parent'.split(
         ' ',
@@ -281,7 +281,7 @@ describe('A record', () => {
         for (const { role, content } of found.messages)
           assert.deepEqual([typeof role, typeof content], ['string', 'string'])
     })
-    fc.assert(law, { numRuns: 1_000 })
+    await fc.assert(law, { numRuns: 1_000 })
   })
 })
 
@@ -295,7 +295,7 @@ describe('A list in a cell', () => {
     ])
   })
 
-  it('keeps any text in it, and stays text if it is broken', () => {
+  it('keeps any text in it, and stays text if it is broken', async () => {
     const text = fc.string({ unit: fc.constantFrom(...'\'"\\{}[], xU0\n', 'None') })
     const law = fc.property(text, (one) => {
       const literal = one.replace(/['\\]/g, '\\$&').replaceAll('\n', '\\n')
@@ -303,6 +303,6 @@ describe('A list in a cell', () => {
       const broken = unpacked(`[${one}`)
       assert(broken === `[${one}` || Array.isArray(broken))
     })
-    fc.assert(law)
+    await fc.assert(law)
   })
 })

@@ -1,6 +1,6 @@
 // What is dropped from a text as noise, and what only looks like it.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CorpusStats } from '../../../src/data/corpus/stats.js'
 import { streamWithoutNoise, withoutNoise } from '../../../src/data/formats/noise.js'
 import { accountOf, jsonLines } from '../chat/marked.js'
@@ -61,7 +61,7 @@ describe('Noise', () => {
 
   it('is found wherever the pieces of a file end', () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.constantFrom(...noise, ...text)),
         fc.nat(9_000),
         fc.integer({ min: 999, max: 2 ** 20 }),

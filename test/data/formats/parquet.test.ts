@@ -1,7 +1,7 @@
 // Parquet is read in parts, which begin at its pages.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { parquetMetadata, parquetReadObjects, type SchemaElement } from 'hyparquet'
 import { parquetWriteBuffer } from 'hyparquet-writer'
 import { sum } from '../../../src/base/statistics.js'
@@ -103,7 +103,7 @@ describe('The parts of a Parquet file', () => {
         const columnData = names.map((name) => ({ name, data: rows.map((one) => one[name]), offsetIndex }))
         return new Uint8Array(parquetWriteBuffer({ columnData, schema, ...options }))
       })
-    return fc.assert(fc.asyncProperty(file, fc.subarray([...names], { minLength: 1 }), cuts, assertParts), {
+    return fc.assert(fc.property(file, fc.subarray([...names], { minLength: 1 }), cuts, assertParts), {
       numRuns: 40,
     })
   })

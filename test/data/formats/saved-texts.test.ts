@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { tableFromArrays, tableToIPC } from '@uwdata/flechette'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { UserError } from '../../../src/base/user-error.js'
 import { openCorpus } from '../../../src/data/corpus/corpus.js'
 import type { CorpusStats } from '../../../src/data/corpus/stats.js'
@@ -167,22 +167,18 @@ describe('Any texts', () => {
 
   it('come out of every format as they went in, even as UTF-16', () =>
     fc.assert(
-      fc.asyncProperty(
-        fc.array(anyText, { minLength: 1, maxLength: 5 }),
-        fc.boolean(),
-        async (all, isWide) => {
-          const save = isWide ? (text: string) => utf16(`\ufeff${text}`) : (text: string) => Buffer.from(text)
-          const files = Object.entries(written).map(([name, write]) => [name, save(write(all))] as const)
-          await withFiles(Object.fromEntries(files), async (folder) => {
-            for (const name of Object.keys(written))
-              assert.equal(
-                (await read(join(folder, name))).text,
-                all.map((text) => `${text}\n\n`).join(''),
-                name,
-              )
-          })
-        },
-      ),
+      fc.property(fc.array(anyText, { minLength: 1, maxLength: 5 }), fc.boolean(), async (all, isWide) => {
+        const save = isWide ? (text: string) => utf16(`\ufeff${text}`) : (text: string) => Buffer.from(text)
+        const files = Object.entries(written).map(([name, write]) => [name, save(write(all))] as const)
+        await withFiles(Object.fromEntries(files), async (folder) => {
+          for (const name of Object.keys(written))
+            assert.equal(
+              (await read(join(folder, name))).text,
+              all.map((text) => `${text}\n\n`).join(''),
+              name,
+            )
+        })
+      }),
       { numRuns: 40 },
     ))
 
@@ -196,7 +192,7 @@ describe('Any texts', () => {
       'a.json': Buffer.from(forms['list.json']),
     }
     return fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.constantFrom(...Object.entries(whole)),
         fc.nat(),
         fc.nat({ max: 255 }),

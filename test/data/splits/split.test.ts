@@ -1,6 +1,6 @@
 // The validation set: disjoint from the training part, spread, cut at boundaries, the same every time.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { UserError } from '../../../src/base/user-error.js'
 import { builtinCorpus, type Corpus } from '../../../src/data/corpus/corpus.js'
 import { CorpusStats } from '../../../src/data/corpus/stats.js'
@@ -100,16 +100,12 @@ describe('The validation set', () => {
       maxLength: 60,
     })
     await fc.assert(
-      fc.asyncProperty(
-        anything,
-        fc.double({ min: 0.05, max: 0.5, noNaN: true }),
-        async (documents, heldOut) => {
-          const made = corpusOf([...documents, lines(40)])
-          const parts = await splitCorpus(made, tokenizer, { heldOut, shards: 1, context: 4 })
-          const sorted = (tokens: Iterable<number>): Uint8Array => Uint8Array.from(tokens).sort()
-          assert.deepEqual(sorted([...parts.train, ...parts.heldOut]), sorted(wholeText(made.text)))
-        },
-      ),
+      fc.property(anything, fc.double({ min: 0.05, max: 0.5, noNaN: true }), async (documents, heldOut) => {
+        const made = corpusOf([...documents, lines(40)])
+        const parts = await splitCorpus(made, tokenizer, { heldOut, shards: 1, context: 4 })
+        const sorted = (tokens: Iterable<number>): Uint8Array => Uint8Array.from(tokens).sort()
+        assert.deepEqual(sorted([...parts.train, ...parts.heldOut]), sorted(wholeText(made.text)))
+      }),
     )
   })
 

@@ -1,7 +1,7 @@
 // Makes up datasets of any shape, and compares what a stream gives with what the whole dataset has.
 import assert from 'node:assert/strict'
 import { gzipSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { permute, uniform } from '../../../src/base/random.js'
 import { sum } from '../../../src/base/statistics.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'

@@ -1,6 +1,6 @@
 // A stream of any shape gives what simply reading the whole dataset would.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
 import { HubServer } from '../hub/hub-server.js'
 import { documentsIn, webDataset } from '../hub/web-dataset.js'
@@ -8,6 +8,8 @@ import { measureStream, type Shape, shapes } from './datasets.js'
 import { cacheFolder, datasetFolder, openStream } from './streams.js'
 
 const isEven = (ratios: readonly number[]) => ratios.every((ratio) => ratio >= 0.5 && ratio <= 2)
+
+const drawn = await fc.sample<Shape>(shapes, { numRuns: 16, plugins: [fc.unbiased()] })
 
 describe('A streamed dataset', () => {
   const write = datasetFolder()
@@ -22,7 +24,7 @@ describe('A streamed dataset', () => {
   }
 
   // Each case takes some seconds, and so is a test of its own.
-  for (const shape of fc.sample(shapes, { numRuns: 16, unbiased: true }))
+  for (const shape of drawn)
     it(`is estimated, sampled and held out rightly: ${JSON.stringify(shape)}`, async () => {
       await check(shape, shape.length === 'short' ? 1e6 : 6e6)
     })

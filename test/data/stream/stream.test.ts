@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { parquetWriteBuffer } from 'hyparquet-writer'
 import iconv from 'iconv-lite'
 import { sum } from '../../../src/base/statistics.js'
@@ -88,7 +88,7 @@ describe('A streamed dataset', () => {
     const stream = await openStream(write({ 'a.jsonl': jsonLines(texts) }), { blockTokens: 64 })
     const places = fc.array(fc.oneof(fc.nat(40), fc.maxSafeNat()), { maxLength: 40 })
     await fc.assert(
-      fc.asyncProperty(places, async (made) => {
+      fc.property(places, async (made) => {
         const { tokens } = await stream.newReader().read(1, { block: 3, places: made })
         assert.ok(tokens.every((token) => token > 0))
       }),

@@ -1,6 +1,6 @@
 // Text printed token by token must equal the whole text.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
 import { TextStream } from '../../../src/data/tokenizers/text-stream.js'
 import { anyText } from '../../support/any-text.js'
@@ -12,12 +12,12 @@ describe('Text printed token by token', () => {
     return [...pieces, stream.end()]
   }
 
-  it('adds up to the whole text, whatever the tokens', () => {
+  it('adds up to the whole text, whatever the tokens', async () => {
     const anyTokens = fc.oneof(
       anyText.map((text) => byteTokenizer.encode(text)),
       fc.uint8Array(),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(anyTokens, (tokens) => {
         assert.equal(shown(tokens).join(''), byteTokenizer.decode(tokens))
       }),

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { Tokenizer as Library } from '@huggingface/tokenizers'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { UserError } from '../../../src/base/user-error.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
 import { openTokenizer } from '../../../src/data/tokenizers/open-tokenizer.js'
@@ -22,8 +22,8 @@ const byOthers = (tokenizer: Tokenizer, text: string): number[] =>
   new Library(JSON.parse(tokenizer.json()), {}).encode(text, { add_special_tokens: false }).ids
 
 describe('The byte tokenizer', () => {
-  it('restores any text', () => {
-    fc.assert(
+  it('restores any text', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: anyCharacter }), (text) => {
         const wellFormed = Buffer.from(text).toString()
         assert.equal(byteTokenizer.decode(byteTokenizer.encode(text)), wellFormed)
@@ -51,8 +51,8 @@ describe("GPT-2's tokenizer", () => {
     assert.deepEqual([...gpt2.encode('<|endoftext|>')], [gpt2.endOfText])
   })
 
-  it('restores any text', () => {
-    fc.assert(
+  it('restores any text', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: anyCharacter }), (text) => {
         assert.equal(gpt2.decode(gpt2.encode(text)), Buffer.from(text).toString())
       }),

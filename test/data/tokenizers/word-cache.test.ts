@@ -1,7 +1,7 @@
 // Remembering the ids of words must never change the ids that Hugging Face's library gives.
 import assert from 'node:assert/strict'
 import { Tokenizer as Library } from '@huggingface/tokenizers'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { RankedBpe } from '../../../src/data/tokenizers/ranked-bpe.js'
 import { trainBpe } from '../../../src/data/tokenizers/train.js'
 import { encoderWithWordCache } from '../../../src/data/tokenizers/word-cache.js'
@@ -63,9 +63,9 @@ describe('The word cache of a tokenizer', () => {
     },
   }
   for (const [kind, changes] of Object.entries(kinds))
-    it(`gives the library's ids with ${kind}`, () => {
+    it(`gives the library's ids with ${kind}`, async () => {
       const [encode, library] = [encoderWithWordCache(libraryWith(changes), 500)!, libraryWith(changes)]
-      fc.assert(
+      await fc.assert(
         fc.property(anyText, (text) => {
           assert.deepEqual(encode(text), library.encode(text, { add_special_tokens: false }).ids)
         }),
@@ -75,7 +75,7 @@ describe('The word cache of a tokenizer', () => {
   it('merges a word only once, until it is full', () => {
     const library = libraryWith({})
     const merged: string[] = []
-    library.model.encode = (some: string[]) => {
+    library.model!.encode = (some: string[]) => {
       merged.push(...some)
       return some
     }

@@ -1,7 +1,7 @@
 // The figures in a row, computed from the measured times.
 
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { median } from '../../../src/base/statistics.js'
 import {
   engineRowSchema,
@@ -57,9 +57,9 @@ describe('A row of the engine bench', () => {
     assert.deepEqual([row.msPerStep, row.gflops, row.ratioToTorch, row.steps], [null, null, null, 0])
   })
 
-  it('uses a median that at least half of the times reach, and at least half do not exceed', () => {
+  it('uses a median that at least half of the times reach, and at least half do not exceed', async () => {
     const times = fc.array(fc.double({ min: 0.01, max: 1e6, noNaN: true }), { minLength: 1 })
-    fc.assert(
+    await fc.assert(
       fc.property(times, (values) => {
         const middle = median(values)
         const half = values.length / 2

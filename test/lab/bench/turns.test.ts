@@ -1,6 +1,6 @@
 // The turns of the sides that are compared in a row.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type Side, takeTurns } from '../../../src/lab/bench/engine/turns.js'
 
 /** Records every request. The n-th step of a side takes n ms, and its n-th product reaches n GFLOP/s. */
@@ -51,7 +51,7 @@ describe('The turns of a row', () => {
 
   it('time the requested number of steps for each side, in at most five rounds', () =>
     fc.assert(
-      fc.asyncProperty(fc.integer({ min: 1, max: 40 }), async (steps) => {
+      fc.property(fc.integer({ min: 1, max: 40 }), async (steps) => {
         const record = new Record()
         const contest = { engine: record.side('ours'), torch: record.side('torch', false), onGpu: false }
         const { engine, torch } = await takeTurns(contest, steps, ignore, 0)

@@ -1,6 +1,6 @@
 // Power laws, and the scaling of a sweep over sizes and lengths, tested on data with known laws.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { fitPowerLaw, placeOf, valueAt } from '../../../src/lab/experiments/power-law.js'
 import { type Point, scalingOf } from '../../../src/lab/experiments/scaling.js'
 

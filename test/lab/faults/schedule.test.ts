@@ -1,6 +1,6 @@
 // Schedules of faults drawn from a seed.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type Fault, scheduleFaults } from '../../../src/lab/faults/schedule.js'
 import type { FaultsConfig } from '../../../src/protocol/swarmfile/schema.js'
 
@@ -50,8 +50,8 @@ describe('A schedule of faults', () => {
     assert.ok(!faults.some(({ kind }) => kind === 'split'))
   })
 
-  it('keeps to the configured times, and lists every peer once', () => {
-    fc.assert(
+  it('keeps to the configured times, and lists every peer once', async () => {
+    await fc.assert(
       fc.property(configs, (asked) => {
         let before = 0
         for (const { atMs, forMs, kind, order } of scheduleFaults(asked, peers, 2)) {

@@ -1,6 +1,6 @@
 // test/e2e/reference/scores.long.ts compares the scores with scikit-learn, sacreBLEU and SciPy.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { choiceMetric, labelMetric, tagMetric } from '../../../src/lab/scoring/class-metrics.js'
 import { finalResult } from '../../../src/lab/scoring/final-result.js'
 import {
@@ -220,7 +220,7 @@ describe('The metrics for generated answers', () => {
     }
   })
 
-  it('give any text a score from 0 to 1, and the expected one 1', () => {
+  it('give any text a score from 0 to 1, and the expected one 1', async () => {
     const piece = fc.constantFrom(
       ...'{}[]"\\,.:=()-/01 \n',
       '<function=',
@@ -229,7 +229,7 @@ describe('The metrics for generated answers', () => {
       '####',
     )
     const text = fc.oneof(anyText, fc.json({ maxDepth: 3 }), fc.string({ unit: piece }))
-    fc.assert(
+    await fc.assert(
       fc.property(
         text,
         text.filter((one) => /\P{White_Space}/u.test(one)),
@@ -251,7 +251,7 @@ describe('The metrics for generated answers', () => {
         },
       ),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.json({ maxDepth: 3 }), (json) =>
         assert.deepEqual(jsonIn(`Here: [${json}].`), [[JSON.parse(json)]]),
       ),

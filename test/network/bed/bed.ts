@@ -6,7 +6,6 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { nodeFlags } from '../../support/v8-flags.js'
 import { attempt, type NatKind, natRules, run } from './tools.js'
 
 /** The buffer of a throttled cable, as time at its rate. Anything more is dropped. */
@@ -211,7 +210,7 @@ export class Bed {
 
   /** Starts a script on a host. */
   node(host: Host, script: string, args: readonly string[] = []): ChildProcess {
-    return this.start(host, process.execPath, [...nodeFlags, script, ...args])
+    return this.start(host, process.execPath, [script, ...args])
   }
 
   /** Kills everything that runs on the bed, then removes it. */

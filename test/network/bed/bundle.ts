@@ -21,7 +21,7 @@ export const mochaGlobalSetup = () =>
     splitting: true,
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     logLevel: 'warning',
     // Native modules.
     external: ['hyperdht', 'msgpackr-extract', 'node-datachannel'],

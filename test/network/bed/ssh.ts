@@ -9,7 +9,6 @@ import { fileURLToPath } from 'node:url'
 import { packageRoot } from '../../../src/base/node/package-root.js'
 import { quoted } from '../../../src/base/node/shell.js'
 import { type Running, realMain, watched } from '../../cli/processes.js'
-import { nodeFlags } from '../../support/v8-flags.js'
 import type { Bed, Host } from './bed.js'
 import { attempt, run } from './tools.js'
 
@@ -113,12 +112,7 @@ export class SshBed {
 
   /** Runs a command of skein as the owner of the client's key. */
   skein(host: Host, ...args: string[]): Running {
-    const child = this.#start(
-      host,
-      '',
-      [`cd ${quoted(this.folder)}`],
-      [process.execPath, ...nodeFlags, this.main, ...args],
-    )
+    const child = this.#start(host, '', [`cd ${quoted(this.folder)}`], [process.execPath, this.main, ...args])
     return watched(child as Parameters<typeof watched>[0])
   }
 

@@ -1,6 +1,6 @@
 // Which chunk is requested from which donor: invariants that hold whatever the donors do, and preferences.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type PeerId, peerId } from '../../../src/base/ids.js'
 import { ChunkSet } from '../../../src/network/bulk/chunk-list.js'
 import { Schedule } from '../../../src/network/bulk/schedule.js'
@@ -20,9 +20,9 @@ const all = (from: Schedule, peer: PeerId): number[] => {
 const sorted = (numbers: readonly number[]) => [...numbers].sort((x, y) => x - y)
 
 describe('A schedule', () => {
-  it('asks donors only for chunks that they hold, and completes even if donors leave', () => {
+  it('asks donors only for chunks that they hold, and completes even if donors leave', async () => {
     const step = fc.record({ donor: fc.nat(2), does: fc.constantFrom('ask', 'bring', 'leave', 'return') })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 40 }), fc.array(step, { maxLength: 200 }), (count, steps) => {
         const plan = schedule(count)
         const peers = [a, b, c]

@@ -1,6 +1,6 @@
 // Tests the congestion window and the token bucket on a virtual clock.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   CongestionWindow,
   INITIAL_BUDGET_BYTES,
@@ -43,8 +43,8 @@ function fill(
 }
 
 describe('Bytes in flight', () => {
-  it('settle at what a path carries in 200 ms, whatever its rate', () => {
-    fc.assert(
+  it('settle at what a path carries in 200 ms, whatever its rate', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 3, max: 60 }), fc.integer({ min: 0, max: 40 }), (megabytes, delayMs) => {
         const window = new CongestionWindow()
         const rate = megabytes * 1e6
@@ -139,8 +139,8 @@ describe('Bytes in flight', () => {
 })
 
 describe('A token bucket', () => {
-  it('allows its rate plus a burst of a fifth of a second, and no less to a sender that always waits', () => {
-    fc.assert(
+  it('allows its rate plus a burst of a fifth of a second, and no less to a sender that always waits', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 100_000, max: 1e8 }),
         fc.integer({ min: 1000, max: 300_000 }),

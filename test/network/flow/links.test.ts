@@ -1,7 +1,7 @@
 // Emulated links between clusters: traffic counts, delays and priorities.
 import assert from 'node:assert/strict'
 import type { Stream } from '@libp2p/interface'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import * as lengthPrefixed from 'it-length-prefixed'
 import * as z from 'zod'
 import type { PeerId } from '../../../src/base/ids.js'
@@ -190,7 +190,7 @@ describe('An emulated link', () => {
     const pieces = [...lengthPrefixed.encode([request, request, request].map(encode))]
     const change = fc.constantFrom('nothing', 'west', 'south', 'lost')
     const changes = fc.array(change, { minLength: pieces.length, maxLength: pieces.length })
-    const arrivesWhole = fc.asyncProperty(changes, async (before) => {
+    const arrivesWhole = fc.property(changes, async (before) => {
       const links = new Links(rates, 'east')
       const arrived: Uint8Array[] = []
       const stream: Stream = Object.assign(fakeStream([], 'bulk'), {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { Connection } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { addressesAt } from '../../../src/network/reach/dial-back.js'
 import { MemberRelays } from '../../../src/network/reach/relays/member-relays.js'
 import { Reservations } from '../../../src/network/reach/relays/reservations.js'
@@ -19,7 +19,7 @@ describe('Dial-back', () => {
   const connection = (address: string) =>
     ({ remoteAddr: multiaddr(address), remotePeer: ids[0] }) as unknown as Connection
 
-  it('uses the announced ports, but only on the machine that asked', () => {
+  it('uses the announced ports, but only on the machine that asked', async () => {
     const told = [
       '/ip4/192.168.1.7/tcp/4001',
       `/ip4/127.0.0.1/tcp/4001/p2p/${ids[0]}`,
@@ -32,7 +32,7 @@ describe('Dial-back', () => {
       `${at}/tcp/443/tls/sni/attic.example.org/ws/p2p/${ids[0]}`,
       `${at}/tcp/4002/ws/p2p/${ids[0]}`,
     ])
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.oneof(fc.string(), fc.constantFrom(...told))), (any) => {
         for (const address of addressesAt(connection(`${at}/tcp/1`), any))
           assert(address.startsWith(`${at}/tcp/`))

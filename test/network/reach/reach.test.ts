@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { multiaddr } from '@multiformats/multiaddr'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { PathThroughput } from '../../../src/network/reach/path-throughput.js'
 import { dialOrder, pathKind, reachabilityOf } from '../../../src/network/reach/paths.js'
 import { RelayBudget } from '../../../src/network/reach/relays/relay-budget.js'
@@ -45,7 +45,7 @@ describe('A path', () => {
     assert.equal(reachabilityOf(['/ip4/127.0.0.1/tcp/1']), 'none')
   })
 
-  it('to each address is tried exactly once, in any order', () => {
+  it('to each address is tried exactly once, in any order', async () => {
     const some = [
       '/ip4/10.9.9.9/tcp/1',
       relayed,
@@ -53,7 +53,7 @@ describe('A path', () => {
       '/ip4/127.0.0.1/tcp/1',
       '/dns4/x.org/tcp/1',
     ]
-    fc.assert(
+    await fc.assert(
       fc.property(fc.shuffledSubarray(some), fc.option(fc.constantFrom(...some)), (addresses, worked) => {
         const order = dialOrder(addresses, worked).map(({ address }) => address)
         assert.deepEqual([...order].sort(), [...addresses].sort())
@@ -85,8 +85,8 @@ describe('A ticket', () => {
   const lan = Array.from({ length: 9 }, (_, i) => `/ip4/192.168.${i}.2/tcp/1`)
   const others = ['/ip4/127.0.0.1/tcp/1', '/dns4/attic.example.org/tcp/1', relayed]
 
-  it('contains an address of every kind, however many networks the machine is on', () => {
-    fc.assert(
+  it('contains an address of every kind, however many networks the machine is on', async () => {
+    await fc.assert(
       fc.property(fc.shuffledSubarray([...lan, ...others]), (addresses) => {
         const named = ticketAddresses([...addresses, ...addresses])
         assert.equal(named.length, Math.min(6, addresses.length))
@@ -121,8 +121,8 @@ describe('A STUN server', () => {
     new Uint8Array([0, 1, 0, 0, 0x21, 0x12, 0xa4, 0x42, ...transaction])
   const transactions = fc.uint8Array({ minLength: 12, maxLength: 12 })
 
-  it('returns the address and port, encoded so that routers do not rewrite them', () => {
-    fc.assert(
+  it('returns the address and port, encoded so that routers do not rewrite them', async () => {
+    await fc.assert(
       fc.property(transactions, fc.ipV4(), fc.nat(65535), (transaction, address, port) => {
         const answer = bindingAnswer(request(transaction), address, port)
         assert(answer !== null)
@@ -136,8 +136,8 @@ describe('A STUN server', () => {
     )
   })
 
-  it('ignores everything except binding requests', () => {
-    fc.assert(
+  it('ignores everything except binding requests', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
         assert.equal(bindingAnswer(bytes, '10.0.0.1', 5), null)
       }),
@@ -189,8 +189,8 @@ describe('An incoming WebRTC connection', () => {
 })
 
 describe('A relay budget', () => {
-  it('never exceeds its rate in the long run, whatever the size of the pieces', () => {
-    fc.assert(
+  it('never exceeds its rate in the long run, whatever the size of the pieces', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 1, max: 50_000 }), { minLength: 20, maxLength: 60 }),
         (pieces) => {

@@ -1,6 +1,6 @@
 // The document mask: what a run with it computes, and which runs can have it.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
 import { overrideTokenizer } from '../../../src/data/tokenizers/tokenizer.js'
 import type { Dataset } from '../../../src/peer/dataset/dataset.js'
@@ -44,9 +44,9 @@ async function lossOn(window: string, ...set: string[]): Promise<number> {
 }
 
 describe('The document mask', () => {
-  it('keeps every target of a window, and lets no token see an earlier document', () => {
+  it('keeps every target of a window, and lets no token see an earlier document', async () => {
     const windows = fc.array(fc.nat(2), { minLength: 2, maxLength: 24 })
-    fc.assert(
+    await fc.assert(
       fc.property(windows, (ids) => {
         const [window, context] = [Uint16Array.from(ids), ids.length - 1]
         const plain = createDataLoader({ train: window, heldOut: window }, ids.length)

@@ -5,7 +5,7 @@ import { appendFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { deflateRawSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type PeerId, peerId, type RunId } from '../../../src/base/ids.js'
 import { HistoryExchange } from '../../../src/peer/history/history-exchange.js'
 import { newSession, savePiece, sessionPath, sessionsIn } from '../../../src/peer/history/history-files.js'
@@ -106,7 +106,7 @@ describe('The history of a run', () => {
     assert.ok(encode({ run, sizes, follows: true }).length <= CONTROL_CAP_BYTES)
   })
 
-  it('gives each record once, wherever its file is cut and whatever else is in it', () => {
+  it('gives each record once, wherever its file is cut and whatever else is in it', async () => {
     const some = [
       at(1, 'anser', { type: 'sample', version: 1, prompt: 'Gänse', text: '雁' }),
       ...records.slice(0, 3),
@@ -117,7 +117,7 @@ describe('The history of a run', () => {
       fc.constant('{"type":"applied"}'),
       fc.constant('x'.repeat(300_000)),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(junk, fc.nat(700), (line, cut) => {
         const [folder, bytes] = [newFolder(), Buffer.from(`${line}\n${linesOf(some)}`)]
         const reader = new HistoryReader(folder)

@@ -1,6 +1,6 @@
 // Listen addresses as users enter them, and how several local peers share them.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { alsoForBrowsers, atOwnPorts, listenAddress } from '../../../src/peer/options/listening.js'
 
 describe('A listen address', () => {
@@ -53,9 +53,9 @@ describe('Several peers on one machine', () => {
     })
   })
 
-  it('never share a port', () => {
+  it('never share a port', async () => {
     const ports = fc.uniqueArray(fc.integer({ min: 1, max: 40 }), { minLength: 1, maxLength: 5 })
-    fc.assert(
+    await fc.assert(
       fc.property(ports, fc.integer({ min: 1, max: 8 }), (some, peers) => {
         const given = { listen: some.map((port) => `/ip4/0.0.0.0/tcp/${port}`), announce: [] }
         const all = Array.from({ length: peers }, (_, peer) => atOwnPorts(given, peer, peers).listen).flat()

@@ -1,6 +1,6 @@
 // Durations and times of day, as `--for` and `--until` take them.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { durationMs, instantOf } from '../../../src/peer/options/times.js'
 import { stopSchema } from '../../../src/protocol/swarmfile/stop-schema.js'
 import { inZone } from '../../views/format/zone.js'
@@ -20,8 +20,8 @@ describe('A duration', () => {
     for (const [text, expected] of Object.entries(seconds)) assert.equal(durationMs(text), 1_000 * expected)
   })
 
-  it('is the sum of its parts', () => {
-    fc.assert(
+  it('is the sum of its parts', async () => {
+    await fc.assert(
       fc.property(upTo(999), upTo(99), upTo(99), upTo(99), (d, h, m, s) => {
         assert.equal(durationMs(`${d}d${h}h${m}m${s + 1}s`), 1_000 * (((24 * d + h) * 60 + m) * 60 + s + 1))
       }),
@@ -61,9 +61,9 @@ describe('A time of day', () => {
     assert.equal(from('2027-10-31T02:45+02:00', '02:30'), '2027-10-31T01:30', 'a time that comes twice')
   })
 
-  it('lies within the next 25 hours, and is an instant that a run can keep and pass on', () => {
+  it('lies within the next 25 hours, and is an instant that a run can keep and pass on', async () => {
     const nows = fc.integer({ min: Date.UTC(2026, 0), max: Date.UTC(2030, 0) })
-    fc.assert(
+    await fc.assert(
       fc.property(nows, upTo(23), upTo(59), (now, hour, minute) => {
         const until = instantOf(`${hour}:${String(minute).padStart(2, '0')}`, now)
         const aheadMs = Date.parse(until) - now

@@ -1,22 +1,12 @@
-// Models that are too large for Node or for the disk.
+// Models that are too large for the disk.
 import assert from 'node:assert/strict'
-import { constants } from 'node:buffer'
-import { checkNodeHolds, judgeDisk } from '../../../src/peer/preflight/capacity.js'
+import { judgeDisk } from '../../../src/peer/preflight/capacity.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { Workplace } from '../../cli/processes.js'
 
 describe('A large model', () => {
   const place = new Workplace()
   after(() => place.leave())
-
-  it('needs Node 22 once its parameters exceed an array of Node 20', () => {
-    checkNodeHolds(2 ** 30, 2 ** 32)
-    checkNodeHolds(1.7e9, Number.MAX_SAFE_INTEGER)
-    assert.throws(() => checkNodeHolds(1.7e9, 2 ** 32), {
-      message: /take 6\.80 GB, .* at most 4\.29 GB/,
-      remedy: /Node 22/,
-    })
-  })
 
   it('is refused by a disk that cannot hold it, and gets a warning on one that may fill up', () => {
     const judged = (room: number) => judgeDisk(runSchema.parse({}), 1.7e9, 'runs/big', room)
@@ -34,8 +24,7 @@ describe('A large model', () => {
     const program = `const [host, port, secret] = process.env.SKEIN_TRAINER.split(':')
       net.connect(port, host).resume().write(secret + '\\n${hello}\\n')`
     const { code, stderr } = await place.run('up', '--out', 'big', '--', process.execPath, '-e', program)
-    const isOldNode = constants.MAX_LENGTH === 2 ** 32
-    assert.match(stderr, isOldNode ? /install Node 22/ : /big has room for/)
-    assert.equal(code, isOldNode ? 7 : 8)
+    assert.match(stderr, /big has room for/)
+    assert.equal(code, 8)
   })
 })

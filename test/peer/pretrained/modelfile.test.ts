@@ -1,6 +1,6 @@
 // The Modelfile with which Ollama imports a model. test/e2e/reference gives it to Ollama itself.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { chatml } from '../../../src/data/chat/chatml.js'
 import { templateOf } from '../../../src/data/chat/template.js'
 import { askedIn, frameOf } from '../../../src/peer/pretrained/chat-frame.js'
@@ -41,9 +41,9 @@ describe('A Modelfile', () => {
     assert.match(modelfile('model.gguf', null).text, /^TEMPLATE "\{\{ \.Prompt \}\}"$/m)
   })
 
-  it('keeps any text of a template inside one string of one line', () => {
+  it('keeps any text of a template inside one string of one line', async () => {
     const piece = fc.constantFrom('"""', '\nSYSTEM ', '{{', '}}', '\\', '"', 'é', '🪿', '\t', '`', '\u001b')
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 8 }), (pieces) => {
         const prompt = pieces.join('')
         const quoted = prompt.replace(/["\\]/g, '\\$&')

@@ -1,7 +1,7 @@
 // What people give as a trained model that is none for skein, on disk and on the hub.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { fetchModel } from '../../../src/data/hub/model.js'
 import { unsupportedFormat } from '../../../src/data/hub/model-formats.js'
 import { hubModel } from '../../../src/data/hub/reference.js'
@@ -152,7 +152,7 @@ describe('A model in another form', () => {
       'quant_config.json',
     )
     return fc.assert(
-      fc.asyncProperty(fc.dictionary(name, content), async (all) => {
+      fc.property(fc.dictionary(name, content), async (all) => {
         const files = Object.entries(all).map(([name, one]) => {
           const bytes = Buffer.from(one)
           return {

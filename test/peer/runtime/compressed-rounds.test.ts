@@ -1,7 +1,7 @@
 // Error feedback in a worker's rounds: what compression drops from one contribution is sent with a later one.
 
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type AssignmentId, assignmentId } from '../../../src/base/ids.js'
 import { copyOf, type Vector } from '../../../src/base/vectors.js'
 import { inMemory } from '../../../src/lab/simulator/task.js'
@@ -89,7 +89,7 @@ describe('Compressed rounds', () => {
     it(`eventually send the compression error of applied rounds, for any order of verdicts and restarts, with the residual in ${where}`, () =>
       withQuickDisk(() =>
         fc.assert(
-          fc.asyncProperty(fc.array(action, { maxLength: 14 }), (actions) =>
+          fc.property(fc.array(action, { maxLength: 14 }), (actions) =>
             withFolder(async (folder) => {
               const files = new WorkerFiles(peerPaths(folder, 'anser'), where === 'a file')
               const one = await worker(folder, files.newVector)

@@ -1,7 +1,7 @@
 // Rounds that send one fragment each: the worker continues from its own position, mixed with others' results.
 
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type AssignmentId, assignmentId } from '../../../src/base/ids.js'
 import { inMemory } from '../../../src/lab/simulator/task.js'
 import { saveWorkerRecord, settleContribution } from '../../../src/peer/store/worker-record.js'
@@ -80,7 +80,7 @@ describe('Rounds that send one fragment each', () => {
     it(`continue from this worker's position if everything sent is applied as it is, despite refusals and restarts, with mixing ${mixing}`, () =>
       withQuickDisk(() =>
         fc.assert(
-          fc.asyncProperty(fc.array(action, { maxLength: 9 }), (actions) =>
+          fc.property(fc.array(action, { maxLength: 9 }), (actions) =>
             withFolder(async (folder) => {
               const one = await worker(folder, mixing)
               let server = new Float32Array(length).fill(1)

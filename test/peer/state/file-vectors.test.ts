@@ -1,7 +1,7 @@
 // Outer states in a file, which are bit-identical to those in memory.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { OuterSteps } from '../../../src/peer/state/outer-steps.js'
 import { VectorFiles } from '../../../src/peer/store/vector-files.js'
 import { codecs, codecsOf } from '../../../src/protocol/vectors/codec.js'
@@ -30,7 +30,7 @@ describe('Outer steps on a file', () => {
             }),
           }),
         )
-      const property = fc.asyncProperty(cases, async ({ config, count, theta, steps }) => {
+      const property = fc.property(cases, async ({ config, count, theta, steps }) => {
         const rules = { outer: config, ...(count > 1 && { fragments: { count, mixing: 0 } }) }
         const codecsKnown = codecsOf(exact)
         const inMemory = new OuterSteps(rules, codecsKnown)

@@ -1,6 +1,6 @@
 // Generators of outer optimizers, states and vectors, and tools to take steps with them.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { OuterSteps } from '../../../src/peer/state/outer-steps.js'
 import { emptyLedger, type LedgerState } from '../../../src/protocol/core/ledger/ledger.js'
 import { wholeOf } from '../../../src/protocol/outer/fragments.js'

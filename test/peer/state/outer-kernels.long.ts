@@ -1,7 +1,7 @@
 // A replica's outer steps, which have to be bit-identical to the plain ones on whole arrays, as simulations take them.
 
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type AssignmentId, assignmentId } from '../../../src/base/ids.js'
 import { sha256 } from '../../../src/base/node/sha256.js'
 import { tableOf } from '../../../src/base/table.js'
@@ -64,7 +64,7 @@ describe("A replica's step", () => {
   const lengths = fc.integer({ min: 1, max: 19 })
   const weights = fc.oneof(fc.constant(1), fc.double({ min: 0.001, max: 1, noNaN: true }))
 
-  it('is bit-identical to the plain one for every method, including signed zeros and subnormal numbers', () => {
+  it('is bit-identical to the plain one for every method, including signed zeros and subnormal numbers', async () => {
     const cases = lengths.chain((length) =>
       fc.tuple(
         configs,
@@ -75,7 +75,7 @@ describe("A replica's step", () => {
         fc.option(fc.double({ min: 0, max: 0.1, noNaN: true }), { nil: undefined }),
       ),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(cases, ([config, theta, gs, weight, learningRate]) => {
         const start = firstState(theta, config)
         assertSameBits(config, snapshotOf(start, ledgerAt(0), sha256), gs, weight, learningRate)
@@ -84,11 +84,11 @@ describe("A replica's step", () => {
     )
   })
 
-  it('is bit-identical to the plain one for any formulas of a user, or fails like it', () => {
+  it('is bit-identical to the plain one for any formulas of a user, or fails like it', async () => {
     const cases = lengths.chain((length) =>
       fc.array(vectorOf(length, finite), { minLength: 4, maxLength: 4 }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(anyFormulas, cases, weights, (formulas, [theta, ...gs], weight) => {
         const config = outerOptions({ method: 'formulas', formulas, bufferSize: 2 })
         assertSameBits(config, snapshotOf(firstState(theta, config), ledgerAt(0), sha256), gs, weight)
@@ -110,7 +110,7 @@ describe("A replica's step", () => {
     }
   })
 
-  it('fails like the plain one on overflow or NaN, and changes nothing', () => {
+  it('fails like the plain one on overflow or NaN, and changes nothing', async () => {
     const cases = lengths.chain((length) =>
       fc.tuple(
         configs,
@@ -121,7 +121,7 @@ describe("A replica's step", () => {
       ),
     )
     let broken = 0
-    fc.assert(
+    await fc.assert(
       fc.property(cases, ([config, [theta, ...vectors], gs, weight, phase]) => {
         const { slots } = outerOptimizer(config.method)
         const made = Object.fromEntries(slots.map((slot, i) => [slot, vectors[i]]))
@@ -152,8 +152,8 @@ describe("A replica's step with delay compensation", () => {
       fc.nat(11),
     ),
   )
-  it('is bit-identical to the plain one, also after a snapshot', () => {
-    fc.assert(
+  it('is bit-identical to the plain one, also after a snapshot', async () => {
+    await fc.assert(
       fc.property(cases, ([config, theta, arrivals, restartAt]) => {
         const rules = { outer: config }
         const begun = () => new OuterSteps(rules, codecsOf(exact))
@@ -202,8 +202,8 @@ describe("A replica's step on a fragment", () => {
       ),
     )
 
-  it('is bit-identical to the plain one, whatever the fragments and their order', () => {
-    fc.assert(
+  it('is bit-identical to the plain one, whatever the fragments and their order', async () => {
+    await fc.assert(
       fc.property(fragmented, ([config, count, theta, contributions]) => {
         const rules = { outer: config, fragments: { count, mixing: 0 } }
         const steps = new OuterSteps(rules, codecsOf(exact))

@@ -1,6 +1,6 @@
 // Which attempts to dial addresses are recorded.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { DialReports } from '../../../src/peer/status/dial-reports.js'
 import type { Report } from '../../../src/protocol/core/reports.js'
 import type { Attempt } from '../../../src/protocol/ports/paths.js'
@@ -29,8 +29,8 @@ describe('Attempts to dial addresses', () => {
     )
   })
 
-  it('are reported at most 32 times in a burst, then once every ten seconds', () => {
-    fc.assert(
+  it('are reported at most 32 times in a burst, then once every ten seconds', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(300), fc.nat(20_000)), { maxLength: 300 }), (heard) => {
         let nowMs = 0
         let count = 0

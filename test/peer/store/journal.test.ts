@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Journal } from '../../../src/peer/store/journal.js'
 import { journalOf, readFrames } from '../../../src/peer/store/journal-format.js'
 import { failure, withFolder, withHandleMethod, withRoomFor, withSmallDisk } from './folders.js'
@@ -142,8 +142,8 @@ describe('A journal', () => {
 
   const someRecords = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 })
 
-  it('truncated at any byte returns the records before that point', () => {
-    fc.assert(
+  it('truncated at any byte returns the records before that point', async () => {
+    await fc.assert(
       fc.property(someRecords, fc.nat(), (records, at) => {
         const whole = Buffer.concat(journalOf(records))
         const cut = at % (whole.length + 1)
@@ -162,8 +162,8 @@ describe('A journal', () => {
     )
   })
 
-  it('with any bit flipped is found to be damaged, or torn if the bit is in its last record', () => {
-    fc.assert(
+  it('with any bit flipped is found to be damaged, or torn if the bit is in its last record', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 40 }), { minLength: 1, maxLength: 8 }),
         fc.nat(),

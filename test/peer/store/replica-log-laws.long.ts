@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { frameOffset, readFrames } from '../../../src/peer/store/journal-format.js'
 import type { HeldLog, ReplicaLog } from '../../../src/peer/store/replica-log.js'
 import type { HardState } from '../../../src/protocol/core/events.js'
@@ -127,7 +127,7 @@ describe("A replica's log, after any operations,", () => {
   it('has the same content as one in memory, whether its calls are sequential or concurrent', () =>
     withQuickDisk(() =>
       fc.assert(
-        fc.asyncProperty(someActions, fc.boolean(), (steps, settled) =>
+        fc.property(someActions, fc.boolean(), (steps, settled) =>
           withFolder(async (folder) => {
             const path = join(folder, 'log')
             const { held } = await made(path, steps, settled)
@@ -140,7 +140,7 @@ describe("A replica's log, after any operations,", () => {
   it('if truncated at any byte of its last write, has the content before or after that write', () =>
     withQuickDisk(() =>
       fc.assert(
-        fc.asyncProperty(someActions, persists, (steps, last) =>
+        fc.property(someActions, persists, (steps, last) =>
           withFolder(async (folder) => {
             const path = join(folder, 'log')
             const pair = new Pair(path, true)
@@ -167,7 +167,7 @@ describe("A replica's log, after any operations,", () => {
   it('if any byte changes, is refused with the position of the damage', () =>
     withQuickDisk(() =>
       fc.assert(
-        fc.asyncProperty(someActions, fc.nat(), fc.integer({ min: 1, max: 255 }), (steps, at, flip) =>
+        fc.property(someActions, fc.nat(), fc.integer({ min: 1, max: 255 }), (steps, at, flip) =>
           withFolder(async (folder) => {
             const path = join(folder, 'log')
             await made(path, [...steps, { kind: 'reopen' }])

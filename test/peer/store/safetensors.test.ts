@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   decodeSafetensors,
   encodeSafetensors,
@@ -47,8 +47,8 @@ const refused = (bytes: Uint8Array, said: RegExp): void =>
   )
 
 describe('A safetensors file', () => {
-  it('returns every tensor, name, shape and metadata entry', () => {
-    fc.assert(
+  it('returns every tensor, name, shape and metadata entry', async () => {
+    await fc.assert(
       fc.property(anyFile, ({ tensors, metadata }) => {
         const file = decodeSafetensors(Buffer.concat(encodeSafetensors(tensors, metadata)))
         assert.deepEqual(Object.fromEntries(file.metadata), { ...metadata })
@@ -143,11 +143,11 @@ describe('A safetensors file', () => {
     assert.deepEqual(read('BF16', [0x3f80, 0xc000, 0x3eaa, 0x0001]), [1, -2, 0.33203125, 2 ** -133])
   })
 
-  it('never causes a crash if bytes change: it is either read or refused', () => {
+  it('never causes a crash if bytes change: it is either read or refused', async () => {
     const whole = Buffer.concat(
       encodeSafetensors([{ name: 'a', shape: [2, 2], data: new Float32Array(4) }], { key: 'value' }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(whole.length - 1), fc.nat(255), (at, value) => {
         const bytes = Buffer.from(whole)
         bytes[at] = value

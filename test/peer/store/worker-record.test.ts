@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type AssignmentId, assignmentId } from '../../../src/base/ids.js'
 import { sha256 } from '../../../src/base/node/sha256.js'
 import { writeFileAtomically } from '../../../src/peer/store/atomic.js'
@@ -233,7 +233,7 @@ describe("A worker's record", () => {
       }),
     )
     return fc.assert(
-      fc.asyncProperty(fc.array(action, { maxLength: 12 }), (actions) =>
+      fc.property(fc.array(action, { maxLength: 12 }), (actions) =>
         withFolder(async (folder) => {
           const saved: FinishedRound[] = []
           const outcomes = new Map<AssignmentId, 'apply' | 'refuse' | 'expire'>()

@@ -13,7 +13,7 @@ import { endless, Nest, tinySwarm } from '../peers.js'
 
 /** Runs in the page. Returns the number of updates in the AdamW state that the browser keeps. */
 async function updatesKept(): Promise<number> {
-  const { storage } = Reflect.get(globalThis, 'navigator') as { storage: { getDirectory(): Promise<Folder> } }
+  const { storage } = navigator as unknown as { storage: { getDirectory(): Promise<Folder> } }
   const folder = await (await storage.getDirectory()).getDirectoryHandle('adamw')
   for await (const file of folder.values()) {
     const bytes = await (await file.getFile()).slice(0, 8).arrayBuffer()

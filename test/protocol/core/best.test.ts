@@ -1,6 +1,6 @@
 // Tests how a run's best version is chosen, and when a rising validation loss stops the run early.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { withValidation } from '../../../src/protocol/core/ledger/apply-entry.js'
 import { isOverfitting, noiseMargin } from '../../../src/protocol/core/ledger/best.js'
 import type { LedgerState } from '../../../src/protocol/core/ledger/ledger.js'
@@ -51,9 +51,9 @@ describe('The best version', () => {
     assert.equal(validationsAfter([1, 2, 3], 100).best?.version, 1)
   })
 
-  it('is within the margin of the lowest loss, and no later version is', () => {
+  it('is within the margin of the lowest loss, and no later version is', async () => {
     const loss = fc.double({ min: 0, max: 10, noNaN: true })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(loss, { minLength: 2 }), fc.integer({ min: 1, max: 1e4 }), (losses, examples) => {
         const lowest = Math.min(...losses.slice(1))
         const expected = losses.findLastIndex((one) => one <= lowest + noiseMargin(lowest, examples))

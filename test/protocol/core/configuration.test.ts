@@ -1,6 +1,6 @@
 // Voter sets: majorities of one set and of two, and the set that the leader prefers.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type PeerId, peerId } from '../../../src/base/ids.js'
 import {
   allVoters,
@@ -43,8 +43,8 @@ describe('A majority', () => {
     assert.ok(!isMajority(of([a, b, c]), [a, d, e, f]))
   })
 
-  it('shares a voter with every other majority', () => {
-    fc.assert(
+  it('shares a voter with every other majority', async () => {
+    await fc.assert(
       fc.property(voterSet, someOf(0), someOf(0), (voters, one, another) => {
         if (!isMajority(of(voters), one) || !isMajority(of(voters), another)) return
         assert.ok(voters.some((voter) => one.includes(voter) && another.includes(voter)))
@@ -52,8 +52,8 @@ describe('A majority', () => {
     )
   })
 
-  it('of a joint configuration shares a voter with every majority of either set (section 6)', () => {
-    fc.assert(
+  it('of a joint configuration shares a voter with every majority of either set (section 6)', async () => {
+    await fc.assert(
       fc.property(voterSet, voterSet, someOf(0), someOf(0), (voters, next, both, alone) => {
         if (!isMajority(of(voters, next), both)) return
         for (const set of [voters, next])
@@ -66,9 +66,9 @@ describe('A majority', () => {
 })
 
 describe('The value that a majority has reached', () => {
-  it('is the largest that every voter of some majority has at least', () => {
+  it('is the largest that every voter of some majority has at least', async () => {
     const reached = fc.array(fc.nat(9), { minLength: ids.length, maxLength: ids.length })
-    fc.assert(
+    await fc.assert(
       fc.property(voterSet, fc.option(voterSet), reached, (voters, next, values) => {
         const valueAt = (voter: PeerId) => values[ids.indexOf(voter)]
         const set = of(voters, next)
@@ -192,8 +192,8 @@ describe('The preferred voter set', () => {
     }))
     .filter(({ voters }) => voters.includes(a))
 
-  it('has an odd number of distinct voters, includes the leader, and adds only reliable replicas', () => {
-    fc.assert(
+  it('has an odd number of distinct voters, includes the leader, and adds only reliable replicas', async () => {
+    await fc.assert(
       fc.property(swarm, ({ voters, replicas, most }) => {
         const better = votersOf(voters, replicas, most)
         if (better === null) return
@@ -208,8 +208,8 @@ describe('The preferred voter set', () => {
     )
   })
 
-  it('only shrinks by voters that left', () => {
-    fc.assert(
+  it('only shrinks by voters that left', async () => {
+    await fc.assert(
       fc.property(swarm, ({ voters, replicas, most }) => {
         const better = votersOf(voters, replicas, most)
         if (better === null || better.length >= voters.length) return
@@ -222,8 +222,8 @@ describe('The preferred voter set', () => {
     )
   })
 
-  it('keeps every voter that is present, unless the set shrinks', () => {
-    fc.assert(
+  it('keeps every voter that is present, unless the set shrinks', async () => {
+    await fc.assert(
       fc.property(swarm, ({ voters, replicas, most }) => {
         const better = votersOf(voters, replicas, most)
         if (better === null || better.length < voters.length) return
@@ -234,8 +234,8 @@ describe('The preferred voter set', () => {
     )
   })
 
-  it('does not change again when it is recomputed', () => {
-    fc.assert(
+  it('does not change again when it is recomputed', async () => {
+    await fc.assert(
       fc.property(swarm, ({ voters, replicas, most }) => {
         const better = votersOf(voters, replicas, most)
         if (better === null) return

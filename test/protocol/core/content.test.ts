@@ -1,6 +1,6 @@
 // Tests content names, the hashes that identify bulk data, and the chunks from which they are computed.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   CHUNK_BYTES,
   chunkBytesOf,
@@ -24,7 +24,7 @@ describe('A content name', () => {
 
   it('does not depend on the pieces in which its bytes arrive', async () => {
     const bytes = content(2 * CHUNK_BYTES + 5)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 300_000 }), { minLength: 1 }), (lengths) => {
         const hasher = new ContentHasher(bytes.length)
         for (let at = 0, i = 0; at < bytes.length; i++) {
@@ -47,17 +47,17 @@ describe('A content name', () => {
 })
 
 describe('Chunks', () => {
-  it('grow with the content, so that their hashes always fit in a control message', () => {
+  it('grow with the content, so that their hashes always fit in a control message', async () => {
     assert.equal(chunkBytesOf(30e6), CHUNK_BYTES)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 2 ** 40 }), (bytes) => {
         assert(chunkCountOf(bytes) <= MAX_CHUNKS)
       }),
     )
   })
 
-  it('contain the content in order', () => {
-    fc.assert(
+  it('contain the content in order', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.integer({ min: 1, max: 64 }), (bytes, chunkBytes) => {
         assert.deepEqual(Buffer.concat(splitIntoChunks(bytes, chunkBytes)), Buffer.from(bytes))
       }),

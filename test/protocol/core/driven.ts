@@ -148,7 +148,7 @@ export class Driven {
 
   /** Lets time pass with a heartbeat every half second, answered by the peers in `alive`. */
   advanceTime(ms: number, alive: readonly PeerId[] = [], changes: Partial<Pulse> = {}): this {
-    for (const end = this.at + ms; this.at < end; ) {
+    for (const end = this.at + ms; this.at < end;) {
       this.at += 500
       this.timer('heartbeat')
       for (const peer of alive) this.from(peer, pulse(this, peer, changes))

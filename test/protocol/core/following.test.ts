@@ -2,7 +2,7 @@
 // with their payloads.
 
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { assignmentId, type PeerId } from '../../../src/base/ids.js'
 import type { Assignment, Entry, EntryBody } from '../../../src/protocol/core/ledger/entries.js'
 import { lastPoint } from '../../../src/protocol/core/ledger/log.js'
@@ -273,7 +273,7 @@ describe('The committed part of a log', () => {
     assert.equal(driven.replica.ledger.index, start + 1)
   })
 
-  it("only grows, and the log matches some leader's, whatever messages arrive late, twice or never", () => {
+  it("only grows, and the log matches some leader's, whatever messages arrive late, twice or never", async () => {
     // Three leaders in a row. Each has the entries committed by the one before, and others of its own.
     const logs = [2, 3, 4].map((term) => {
       const shared = [2, 3]
@@ -289,7 +289,7 @@ describe('The committed part of a log', () => {
       committed: fc.nat(1),
       payload: fc.boolean(),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(message, { maxLength: 30 }), (messages) => {
         const driven = voter(other, three)
         for (const { leader, from, count, committed } of messages) {

@@ -1,7 +1,7 @@
 // How each ledger entry changes the state.
 
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type AssignmentId, assignmentId, hash, peerId } from '../../../src/base/ids.js'
 import { applyEntry } from '../../../src/protocol/core/ledger/apply-entry.js'
 import type { EntryBody } from '../../../src/protocol/core/ledger/entries.js'
@@ -200,13 +200,13 @@ describe('A shard', () => {
     assert.deepEqual(state.shards[0], { size: 100, reserved: 0, returned: [] })
   })
 
-  it('counts each reserved step exactly once as trained, assigned or returned, for any order of verdicts', () => {
+  it('counts each reserved step exactly once as trained, assigned or returned, for any order of verdicts', async () => {
     const action = fc.record({
       wanted: fc.integer({ min: 1, max: 9 }),
       verdict: fc.constantFrom('apply', 'expire', null),
       which: fc.nat(),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 40 }), (actions) => {
         let state = admitted
         const trained: { position: number; steps: number }[] = []

@@ -1,6 +1,6 @@
 // Compares a replica's log with a plain list of all entries that it ever had.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { peerId } from '../../../src/base/ids.js'
 import type { Entry } from '../../../src/protocol/core/ledger/entries.js'
 import {
@@ -52,8 +52,8 @@ function applyActions(actions: readonly (typeof action extends fc.Arbitrary<infe
 const model = fc.array(action, { maxLength: 20 }).map(applyActions)
 
 describe('A log', () => {
-  it('holds the latest entries after its base, in order and without gaps', () => {
-    fc.assert(
+  it('holds the latest entries after its base, in order and without gaps', async () => {
+    await fc.assert(
       fc.property(model, ({ log, all }) => {
         assert.deepEqual(log.log, all.slice(log.base.index))
         for (const [i, { index }] of log.log.entries()) assert.equal(index, log.base.index + i + 1)
@@ -61,8 +61,8 @@ describe('A log', () => {
     )
   })
 
-  it('knows the term of its base and of every later entry, and no others', () => {
-    fc.assert(
+  it('knows the term of its base and of every later entry, and no others', async () => {
+    await fc.assert(
       fc.property(model, fc.integer({ min: -1, max: 60 }), ({ log, all }, index) => {
         const known = index >= log.base.index && index <= all.length
         const term = index === 0 ? 0 : all[index - 1]?.term
@@ -72,16 +72,16 @@ describe('A log', () => {
     )
   })
 
-  it('ends at its last entry, or at its base', () => {
-    fc.assert(
+  it('ends at its last entry, or at its base', async () => {
+    await fc.assert(
       fc.property(model, ({ log, all }) => {
         assert.deepEqual(lastPoint(log), { index: all.length, term: all.at(-1)?.term ?? 0 })
       }),
     )
   })
 
-  it('returns entries from a given index, up to the number requested', () => {
-    fc.assert(
+  it('returns entries from a given index, up to the number requested', async () => {
+    await fc.assert(
       fc.property(model, fc.nat(60), fc.nat(10), ({ log, all }, from, most) => {
         const first = Math.max(from, log.base.index + 1)
         assert.deepEqual(entriesFrom(log, first, most), all.slice(first - 1, first - 1 + most))
@@ -90,8 +90,8 @@ describe('A log', () => {
     )
   })
 
-  it('does not change if entries are added that it already has', () => {
-    fc.assert(
+  it('does not change if entries are added that it already has', async () => {
+    await fc.assert(
       fc.property(model, ({ log }) => {
         assert.deepEqual(withEntries(log, log.log), log)
         assert.equal(withEntries(log, []), log)
@@ -117,8 +117,8 @@ describe('A log that is at least as complete as another (section 5.4.1)', () => 
     assert.ok(!isAtLeastAsUpToDate({ index: 3, term: 2 }, { index: 4, term: 2 }))
   })
 
-  it('defines a total order, in which two logs tie only if they end at the same term and index', () => {
-    fc.assert(
+  it('defines a total order, in which two logs tie only if they end at the same term and index', async () => {
+    await fc.assert(
       fc.property(point, point, point, (a, b, c) => {
         const [ab, ba] = [isAtLeastAsUpToDate(a, b), isAtLeastAsUpToDate(b, a)]
         assert.ok(ab || ba)

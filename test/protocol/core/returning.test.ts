@@ -1,7 +1,7 @@
 // Tests the merge of a model that was trained without a leader: its weight, and when it is rejected.
 
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { tableOf } from '../../../src/base/table.js'
 import { mergeProblem, turnProblem } from '../../../src/protocol/core/apart/merge-turns.js'
 import { noBranch } from '../../../src/protocol/core/apart/state.js'
@@ -40,10 +40,10 @@ function weightOf(ran: number, steps: number, now: number): number {
 }
 
 describe('Merging a model that was trained without a leader', () => {
-  it('weights each model by its steps, in whatever order the workers return', () => {
+  it('weights each model by its steps, in whatever order the workers return', async () => {
     const steps = fc.integer({ min: 1, max: 1_000_000 })
     const absent = fc.array(steps, { minLength: 1, maxLength: 6 })
-    fc.assert(
+    await fc.assert(
       fc.property(steps, steps, absent, (ran, meanwhile, all) => {
         let run = ran + meanwhile
         let shares = [1]

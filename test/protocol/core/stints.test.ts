@@ -1,6 +1,6 @@
 // Tests that steps taken without a leader count once, however many merged models include them.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type Stint, stepsBeyond, unionOfStints } from '../../../src/protocol/core/ledger/stints.js'
 import { founder, other, third } from './driven.js'
 
@@ -14,8 +14,8 @@ const models = (since: fc.Arbitrary<number>) => {
 }
 
 describe('Models that were trained without a leader', () => {
-  it('add up to the highest step count of each peer, in any order of merging', () => {
-    fc.assert(
+  it('add up to the highest step count of each peer, in any order of merging', async () => {
+    await fc.assert(
       fc.property(models(fc.constant(7)), (all) => {
         let known: readonly Stint[] = []
         let counted = 0
@@ -30,8 +30,8 @@ describe('Models that were trained without a leader', () => {
     )
   })
 
-  it('add no steps when they are merged again, even after later periods without a leader', () => {
-    fc.assert(
+  it('add no steps when they are merged again, even after later periods without a leader', async () => {
+    await fc.assert(
       fc.property(models(fc.nat(3)), (all) => {
         const known = all.reduce<readonly Stint[]>(unionOfStints, [])
         for (const stints of all) assert.equal(stepsBeyond(stints, known), 0)

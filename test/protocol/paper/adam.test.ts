@@ -1,6 +1,6 @@
 // Adam as the outer optimizer: arXiv 1412.6980, Alg. 1, with pseudo-gradients as gradients (arXiv 2003.00295).
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { initialState, outerOptimizer } from '../../../src/protocol/outer/optimizer.js'
 import { assertClose, outerOptions, vectorOf } from './made.js'
 
@@ -8,9 +8,9 @@ const adam = outerOptimizer('adam')
 const length = 4
 
 describe('Outer Adam', () => {
-  it('follows the algorithm line by line', () => {
+  it('follows the algorithm line by line', async () => {
     const gradients = fc.array(vectorOf(length), { minLength: 1, maxLength: 40 })
-    fc.assert(
+    await fc.assert(
       fc.property(vectorOf(length), gradients, (start, gs) => {
         const [alpha, beta1, beta2, epsilon] = [0.01, 0.9, 0.99, 1e-3]
         const options = outerOptions({ learningRate: alpha, momentum: beta1, beta2, epsilon })

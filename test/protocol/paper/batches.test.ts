@@ -1,6 +1,6 @@
 // Which tokens a local step reads.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { UserError } from '../../../src/base/user-error.js'
 import {
   allBatches,
@@ -34,8 +34,8 @@ const cases = fc
 const allOf = ({ count, at }: Batches) => Array.from({ length: count }, (_, index) => at(index))
 
 describe('The batches of a shard', () => {
-  it('cover every window of the shard once per epoch, and no tokens of other shards', () => {
-    fc.assert(
+  it('cover every window of the shard once per epoch, and no tokens of other shards', async () => {
+    await fc.assert(
       fc.property(cases, fc.nat(3), ({ context, shards, tokens, seed }, epoch) => {
         const sizes = shardSizes(tokens.length, shards, context)
         for (let shard = 0; shard < shards; shard++) {
@@ -62,8 +62,8 @@ describe('The batches of a shard', () => {
     )
   })
 
-  it('contain the same sequences in the same order for any batch size', () => {
-    fc.assert(
+  it('contain the same sequences in the same order for any batch size', async () => {
+    await fc.assert(
       fc.property(cases, fc.integer({ min: 1, max: 7 }), fc.nat(20), (made, batch, position) => {
         const { context, shards, tokens, seed } = made
         const whole = batchOf(tokens, 0, shards, batch, context, position, seed)
@@ -124,14 +124,14 @@ describe('The sizes of shards', () => {
 })
 
 describe('The validation batches', () => {
-  it('are contiguous sequences that share no targets, spread over the whole validation set', () => {
+  it('are contiguous sequences that share no targets, spread over the whole validation set', async () => {
     const sizes = fc.record({
       context: fc.integer({ min: 1, max: 20 }),
       batch: fc.integer({ min: 1, max: 6 }),
       batches: fc.integer({ min: 1, max: 6 }),
       extra: fc.nat(500),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, ({ context, batch, batches, extra }) => {
         const tokens = numbered(context + 1 + extra)
         const made = allOf(heldOutBatches(tokens, batch, context, batches))

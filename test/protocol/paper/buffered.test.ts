@@ -1,6 +1,6 @@
 // Methods that collect N contributions and take one step on their mean: FedAvg, FedBuff and DiLoCo.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { initialState, type OuterState, outerOptimizer } from '../../../src/protocol/outer/optimizer.js'
 import { assertClose, assertSame, outerOptions, vectorOf } from './made.js'
 
@@ -17,8 +17,8 @@ describe('An outer optimizer with a buffer', () => {
     ['buffered-sgd', 'sgd'],
     ['buffered-nesterov', 'nesterov'],
   ]) {
-    it(`takes one ${plain} step on the mean of N contributions, and none before (${buffered})`, () => {
-      fc.assert(
+    it(`takes one ${plain} step on the mean of N contributions, and none before (${buffered})`, async () => {
+      await fc.assert(
         fc.property(cycles, ([theta, gs]) => {
           const options = outerOptions({ bufferSize: gs[0].length, learningRate: 0.5, momentum: 0.5 })
           const [method, each] = [outerOptimizer(buffered), outerOptimizer(plain)]

@@ -1,7 +1,7 @@
 // Packing conversations into rows: each conversation is read whole, once per epoch.
 
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { mean, median } from '../../../src/base/statistics.js'
 import { asStart, idOf } from '../../../src/base/tokens.js'
 import { sequencesIn } from '../../../src/protocol/inner/conversations.js'
@@ -49,8 +49,8 @@ const conversation = fc
   .map((turns) => turns.flatMap(([question, answer]) => [...masked(question), ...answer]))
 
 describe('Conversations in rows', () => {
-  it('have every answer predicted once in an epoch, from its own conversation and nothing else', () => {
-    fc.assert(
+  it('have every answer predicted once in an epoch, from its own conversation and nothing else', async () => {
+    await fc.assert(
       fc.property(fc.array(conversation, { minLength: 1, maxLength: 30 }), fc.nat(), (all, seed) => {
         const [train, heldOut] = [streamOf(all), streamOf(all.slice(0, 3))]
         const { packing } = fitRows(train, heldOut, preferences)
@@ -74,8 +74,8 @@ describe('Conversations in rows', () => {
     )
   })
 
-  it('belong to exactly one shard, wherever the shard boundary falls', () => {
-    fc.assert(
+  it('belong to exactly one shard, wherever the shard boundary falls', async () => {
+    await fc.assert(
       fc.property(fc.array(conversation, { minLength: 1 }), fc.nat(), (all, place) => {
         const tokens = streamOf(all)
         const cut = place % tokens.length
@@ -196,8 +196,8 @@ describe('Prompt dropout', () => {
     assert.deepEqual(reading.heldOut(1, 1).at(0), readingWith(all, 0).heldOut(1, 1).at(0))
   })
 
-  it('never makes a row too long, and is the same on every worker', () => {
-    fc.assert(
+  it('never makes a row too long, and is the same on every worker', async () => {
+    await fc.assert(
       fc.property(fc.array(conversation, { minLength: 1, maxLength: 30 }), fc.nat(), (all, seed) => {
         const [one, other] = [1, 2].map(() => readingWith(all, 0.5).batch(4, 0, 1, 0, seed))
         assert.deepEqual(one, other)
@@ -240,10 +240,10 @@ describe('Rows whose padding is skipped', () => {
     }
   })
 
-  it('give every part at least one target, and never overflow', () => {
+  it('give every part at least one target, and never overflow', async () => {
     const sixtyFourths = (min: number, max: number) => fc.integer({ min, max }).map((count) => count / 64)
     const interval = fc.record({ position: sixtyFourths(0, 500), steps: sixtyFourths(1, 63) })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(conversation, { minLength: 1, maxLength: 30 }), interval, (all, data) => {
         const { size, reading } = readingWith(all)
         assert.ok(maxRowUse(reading.part!(1, 0, 1, [data], 1).batch, size).targets > 0)

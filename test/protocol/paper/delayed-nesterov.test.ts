@@ -1,6 +1,6 @@
 // Alg. 3: delayed Nesterov line by line, and the laws that follow from it.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { initialState, type OuterState, outerOptimizer } from '../../../src/protocol/outer/optimizer.js'
 import { assertClose, assertSame, copyOf, madeVectors, outerOptions, vectorOf } from './made.js'
 
@@ -56,8 +56,8 @@ const run = (start: OuterState, gs: readonly Float32Array[], p: Parameters): Out
   gs.reduce((state, g) => delayed.apply(state, g, 1, optionsOf(p)), start)
 
 describe('A delayed Nesterov step (Alg. 3)', () => {
-  it('follows the algorithm line by line, for any N, c, beta and eps', () => {
-    fc.assert(
+  it('follows the algorithm line by line, for any N, c, beta and eps', async () => {
+    await fc.assert(
       fc.property(
         parameters,
         vectorOf(length),
@@ -106,10 +106,10 @@ describe('A delayed Nesterov step (Alg. 3)', () => {
 })
 
 describe('The laws of delayed Nesterov', () => {
-  it('with N = 1 is plain Nesterov, for any accepted c', () => {
+  it('with N = 1 is plain Nesterov, for any accepted c', async () => {
     const nesterov = outerOptimizer('nesterov')
     const gradients = fc.array(vectorOf(length), { minLength: 1, maxLength: 12 })
-    fc.assert(
+    await fc.assert(
       fc.property(parameters, vectorOf(length), gradients, (some, theta, gs) => {
         const p = { ...some, N: 1 }
         let plain = initialState(theta, nesterov)
@@ -121,7 +121,7 @@ describe('The laws of delayed Nesterov', () => {
     )
   })
 
-  it('with c = 0 makes a full cycle one Nesterov step on the mean of its pseudo-gradients', () => {
+  it('with c = 0 makes a full cycle one Nesterov step on the mean of its pseudo-gradients', async () => {
     const cycle = parameters.chain((p) =>
       fc.tuple(
         fc.constant({ ...p, c: 0 }),
@@ -130,7 +130,7 @@ describe('The laws of delayed Nesterov', () => {
         fc.array(vectorOf(length), { minLength: p.N, maxLength: p.N }),
       ),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(cycle, ([p, theta, m, gs]) => {
         const start = { theta, slots: { momentum: m, buffer: new Float32Array(length) }, phase: 0 }
         const end = run(start, gs, p)

@@ -1,6 +1,6 @@
 // Eq. 6: how many local steps each worker takes, and the speeds that determine this.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   alignedSteps,
   clampSpeed,
@@ -21,9 +21,9 @@ describe('Dynamic local updates (Eq. 6)', () => {
   it('give at most H steps to a worker above the speed that counts as the fastest', () => {
     assert.equal(localSteps(30, 10, 50), 50)
   })
-  it('do not lose a step to rounding if the exact ratio is a whole number', () => {
+  it('do not lose a step to rounding if the exact ratio is a whole number', async () => {
     const whole = fc.tuple(fc.integer({ min: 1, max: 500 }), fc.integer({ min: 1, max: 500 }))
-    fc.assert(
+    await fc.assert(
       fc.property(whole, fc.double({ min: 1e-3, max: 1e3, noNaN: true }), ([a, b], fastest) => {
         const steps = Math.min(a, b)
         const H = Math.max(a, b)
@@ -41,8 +41,8 @@ describe('Aligned steps', () => {
   const speeds = fc.double({ min: 0.1, max: 1e3, noNaN: true })
   const times = fc.double({ min: 1, max: 1e6, noNaN: true })
 
-  it('end with a round of the others to within half a step, shifted by at most half of such a round', () => {
-    fc.assert(
+  it('end with a round of the others to within half a step, shifted by at most half of such a round', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 2, max: 500 }),
         speeds,

@@ -1,6 +1,6 @@
 // Streaming DiLoCo (arXiv 2501.18512): outer steps on one fragment at a time.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { applyToFragment, type WholeState, wholeOf } from '../../../src/protocol/outer/fragments.js'
 import {
   initialState,
@@ -28,8 +28,8 @@ const stretch = (values: Float32Array, index: number): Float32Array => {
 }
 
 describe('An outer step on a fragment', () => {
-  it('is bit-identical to that of a model with this fragment alone, whatever happens to the others in between', () => {
-    fc.assert(
+  it('is bit-identical to that of a model with this fragment alone, whatever happens to the others in between', async () => {
+    await fc.assert(
       fc.property(programs, ({ method, theta, contributions }) => {
         const optimizer = outerOptimizer(method)
         let whole: WholeState = wholeOf(initialState(theta, optimizer), count)

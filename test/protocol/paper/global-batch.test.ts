@@ -1,7 +1,7 @@
 // The size of the global batch, the workers' shares of it, and the settings that depend on them.
 
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { sum } from '../../../src/base/statistics.js'
 import { runDifference } from '../../../src/peer/upgrade/run-difference.js'
 import { batchShares, betasFor } from '../../../src/protocol/recipe/global-batch.js'
@@ -25,9 +25,9 @@ describe('The global batch', () => {
     assert.deepEqual([150 / sum(shares), ...shares.slice(-3)], [120, 1 / 8, 0, 0])
   })
 
-  it('always includes the fastest machine, with shares that follow speed and are 0 or at least one conversation', () => {
+  it('always includes the fastest machine, with shares that follow speed and are 0 or at least one conversation', async () => {
     const speeds = fc.array(fc.integer({ min: 1, max: 100 }), { minLength: 1, maxLength: 40 })
-    fc.assert(
+    await fc.assert(
       fc.property(speeds, fc.oneof(fc.nat(5_000), fc.constant(Infinity)), (some, batches) => {
         const shares = sharesOf(
           some.toSorted((a, b) => b - a),

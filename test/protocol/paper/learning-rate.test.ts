@@ -1,6 +1,6 @@
 // Eq. 3: the inner learning rate as a function of the steps on a shard.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { learningRateAt, shardScheduleSteps } from '../../../src/protocol/inner/learning-rate.js'
 import { assertClose } from './made.js'
 
@@ -28,14 +28,14 @@ describe('The learning rate (Eq. 3)', () => {
     assert.equal(learningRateAt(9, short), 0.9)
     assertClose([learningRateAt(10, short), learningRateAt(11, short)], [0.1, 0.1], 1e-15)
   })
-  it('stays between minimum and peak after warm-up, and never rises again', () => {
+  it('stays between minimum and peak after warm-up, and never rises again', async () => {
     const rates = fc.record({
       min: fc.double({ min: 0, max: 1e-3, noNaN: true }),
       peak: fc.double({ min: 1e-3, max: 1, noNaN: true }),
       warmupSteps: fc.nat(100),
       totalSteps: fc.double({ min: 0, max: 1000, noNaN: true }),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(rates, (some) => {
         let last = some.peak + 1e-15
         for (let step = some.warmupSteps; step < some.warmupSteps + 50; step++) {

@@ -1,6 +1,6 @@
 // Synthetic data for tests of the outer methods: exact fp32 vectors, option sets, comparisons.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { OuterState } from '../../../src/protocol/outer/optimizer.js'
 import { type OuterConfig, outerSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 

@@ -1,12 +1,12 @@
 // Numbers that depend only on a seed and counters.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { hash32, permute, uniform } from '../../../src/base/random.js'
 
 describe('A uniform number', () => {
-  it('is in [0, 1) and the same for the same seed and counters', () => {
+  it('is in [0, 1) and the same for the same seed and counters', async () => {
     const integer = fc.maxSafeNat()
-    fc.assert(
+    await fc.assert(
       fc.property(integer, fc.array(integer, { maxLength: 4 }), (seed, counters) => {
         const value = uniform(seed, ...counters)
         assert.ok(value >= 0 && value < 1)
@@ -47,8 +47,8 @@ describe('A uniform number', () => {
 })
 
 describe('A permutation', () => {
-  it('maps every index below its size to a different one, for any size and key', () => {
-    fc.assert(
+  it('maps every index below its size to a different one, for any size and key', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 1500 }), fc.nat(), (size, key) => {
         const places = Array.from({ length: size }, (_, index) => permute(index, size, key))
         assert.equal(new Set(places).size, size)

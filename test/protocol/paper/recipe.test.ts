@@ -1,6 +1,6 @@
 // The recipe's formulas: its outer step against Alg. 3, the weights of unequal workers, and what it chooses.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { sum } from '../../../src/base/statistics.js'
 import { rateAt } from '../../../src/protocol/inner/learning-rate.js'
 import {

@@ -1,7 +1,7 @@
 // How fast a connection must be to keep devices busy, by the scaling laws of local SGD across clusters and on the edge
 // (arXiv 2409.13198).
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { exchangeSeconds, minimumRate } from '../../../src/lab/experiments/requirements.js'
 
 const exchanges = fc.record({
@@ -12,9 +12,9 @@ const exchanges = fc.record({
 })
 
 describe('The minimum bandwidth for a utilisation u', () => {
-  it('makes H t_step / (H t_step + t_comm) equal to u, for a ring and for a leader', () => {
+  it('makes H t_step / (H t_step + t_comm) equal to u, for a ring and for a leader', async () => {
     const share = fc.double({ min: 0.01, max: 0.99, noNaN: true })
-    fc.assert(
+    await fc.assert(
       fc.property(exchanges, share, fc.constantFrom('ring', 'leader'), (exchange, u, way) => {
         const rate = minimumRate(exchange, way, u)
         const { trainingSeconds, latencySeconds } = exchange

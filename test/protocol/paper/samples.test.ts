@@ -1,6 +1,6 @@
 // Which samples a local step reads, in a run that trains on samples with classes.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Batches } from '../../../src/protocol/inner/batches.js'
 import { createDataLoader } from '../../../src/protocol/inner/reading.js'
 import { allocateRecords, recordAt } from '../../../src/protocol/inner/sample-records.js'
@@ -16,14 +16,14 @@ const numbersIn = (batch: Int32Array): number[] => [...batch.filter((_, i) => i 
 const allOf = ({ count, at }: Batches) => Array.from({ length: count }, (_, index) => at(index))
 
 describe('The batches of samples', () => {
-  it('cover every sample of a shard once per epoch, in a different order each time, and none of other shards', () => {
+  it('cover every sample of a shard once per epoch, in a different order each time, and none of other shards', async () => {
     const made = fc.record({
       shards: fc.integer({ min: 1, max: 4 }),
       each: fc.integer({ min: 1, max: 50 }),
       rows: fc.integer({ min: 1, max: 7 }),
       seed: fc.nat(),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(made, ({ shards, each, rows, seed }) => {
         const data = createDataLoader(
           { train: numbered(shards * each), heldOut: numbered(1), sample: [3] },

@@ -1,6 +1,6 @@
 // Eq. 2: which shard an idle worker gets.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { uniform } from '../../../src/base/random.js'
 import { draw, probabilities } from '../../../src/protocol/outer/shard-sampling.js'
 import { equalDevices, simulate } from '../swarm/swarms.js'
@@ -22,9 +22,9 @@ describe('Shard sampling (Eq. 2)', () => {
     assert.deepEqual(probabilities([5], [0]), [1])
     assert.deepEqual(probabilities([5], [99]), [1])
   })
-  it('gives probabilities that sum to 1, and 0 to a shard ahead of its share, for any counts', () => {
+  it('gives probabilities that sum to 1, and 0 to a shard ahead of its share, for any counts', async () => {
     const shard = fc.tuple(fc.integer({ min: 1, max: 1e6 }), fc.integer({ min: 0, max: 1e6 }))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(shard, { minLength: 1, maxLength: 20 }), (shards) => {
         const sizes = shards.map(([size]) => size)
         const consumed = shards.map(([, count]) => count)

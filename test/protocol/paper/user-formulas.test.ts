@@ -1,7 +1,7 @@
 // An outer optimizer that a swarm file defines by formulas.
 
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { initialState, optimizerIn } from '../../../src/protocol/outer/optimizer.js'
 import { parseSwarmFile } from '../../../src/protocol/swarmfile/parse.js'
 import { type OuterConfig, runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
@@ -25,9 +25,9 @@ function stateAfter(outer: OuterConfig, [theta, ...gs]: readonly Float32Array[],
 
 describe('Formulas in a swarm file', () => {
   for (const [method, written] of Object.entries(builtInFormulas))
-    it(`can express ${method}, bit for bit`, () => {
+    it(`can express ${method}, bit for bit`, async () => {
       const { formulas } = outerOf({ method: 'formulas', formulas: written })
-      fc.assert(
+      await fc.assert(
         fc.property(configs, fc.array(vectorOf(5, finite), { minLength: 12 }), (config, vectors) => {
           assert.deepEqual(
             stateAfter({ ...config, method: 'formulas', formulas }, vectors, 0.7),
@@ -79,10 +79,10 @@ describe('Formulas in a swarm file', () => {
     assert.throws(() => outerOf({ method: './mine.mjs' }), /write them in run.outer.formulas/)
   })
 
-  it('with random edits are either rejected by the schema or run without an error', () => {
+  it('with random edits are either rejected by the schema or run without an error', async () => {
     const damage = fc.oneof(fc.string({ maxLength: 3 }), fc.string({ unit: 'binary', maxLength: 2 }))
     const outcomes = new Set<boolean>()
-    fc.assert(
+    await fc.assert(
       fc.property(anyFormulas, fc.nat(), fc.nat(3), damage, (formulas, place, cut, inserted) => {
         const at = place % formulas.step.length
         const step = formulas.step.slice(0, at) + inserted + formulas.step.slice(at + cut)

@@ -1,6 +1,6 @@
 // Outer optimizers as a user writes them: built-in ones, and random ones.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Formulas } from '../../../src/protocol/swarmfile/formulas-schema.js'
 
 export const builtInFormulas: Readonly<Record<string, Formulas>> = {

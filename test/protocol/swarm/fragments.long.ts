@@ -73,8 +73,8 @@ describe('A worker that merges its fragment', () => {
           const [old, theta] = [thetaAt(swarm, name, given[i].version), thetaAt(swarm, name, version)]
           const { start, end } = fragmentAt(dimensions, 3, fragmentOf.get(given[i].assignment) ?? -1)
           for (let at = 0; at < dimensions; at++) {
-            const stood = before.start[at] - before.g[at]
-            const expected =
+            const stood: number = before.start[at] - before.g[at]
+            const expected: number =
               at >= start && at < end
                 ? mixing * stood + (1 - mixing) * theta[at]
                 : stood + theta[at] - old[at]

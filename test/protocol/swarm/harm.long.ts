@@ -29,11 +29,7 @@ const ofType = <Type extends RunRecord['type']>(records: readonly RunRecord[], t
   records.filter((record): record is Extract<RunRecord, { type: Type }> => record.type === type)
 
 type Harm =
-  | 'its negative'
-  | 'noise of the usual size'
-  | 'its first update again'
-  | 'a copy'
-  | 'updates on other data'
+  'its negative' | 'noise of the usual size' | 'its first update again' | 'a copy' | 'updates on other data'
 
 /**
  * Corrupts all that the fifth worker computes: the update of a round, or the gradient and the update of each shared step.

@@ -1,6 +1,6 @@
 // A machine that joins never slows a run, whoever founded it.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { downloadSeconds, fineTune, type Machine, secondsToEnd } from './joiners.js'
 
 const together = (...speeds: number[]): Machine[] =>
@@ -46,7 +46,7 @@ describe('A run with slower machines', () => {
     const machine = fc.record({ secondsPerStep: speed, joinsAt: fc.integer({ min: 1, max: 400 }) })
     const machines = fc.array(machine, { minLength: 2, maxLength: 4 })
     const link = fc.constantFrom(10, 20, 100, 1_000)
-    const property = fc.asyncProperty(machines, fc.nat(11), link, async (drawn, place, megabits) => {
+    const property = fc.property(machines, fc.nat(11), link, async (drawn, place, megabits) => {
       const fastest = place % drawn.length
       const all = drawn.map(({ secondsPerStep, joinsAt }, i) => ({
         secondsPerStep: i === fastest ? 1 : secondsPerStep,
@@ -62,7 +62,7 @@ describe('A run with slower machines', () => {
     })
     await fc.assert(property, {
       numRuns: 16,
-      unbiased: true,
+      plugins: [fc.unbiased()],
       endOnFailure: true,
       examples: [[together(300, 1, 300), 1, 1_000]],
     })

@@ -1,5 +1,5 @@
 // Splits a slow property test into parts. Each part is a test of its own, with its own random cases.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { seed } from '../../support/seeds.js'
 
 /** The integers from `first` to `last`, inclusive. */
@@ -15,7 +15,7 @@ export function itHoldsInParts(
   what: string,
   partNumbers: readonly number[],
   numRuns: number,
-  law: fc.IRawProperty<unknown>,
+  law: fc.Property<unknown>,
 ): void {
   for (const part of partNumbers)
     it(`${what} (part ${part}, ${numRuns} runs)`, () =>

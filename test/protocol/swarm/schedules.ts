@@ -1,7 +1,7 @@
 // Under random schedules of faults, all invariants hold, and the run finishes once the faults stop.
 // A failure prints the seed and the schedule. Pass them to `replay` to reproduce it.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { peerId } from '../../../src/base/ids.js'
 import { quietNetwork } from '../../../src/lab/simulator/network.js'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
@@ -115,7 +115,7 @@ function mayBeWiped(swarm: SimulatedSwarm, name: Name): boolean {
   return next === null && voters.length > 2 && voters.every((voter) => now.includes(voter))
 }
 
-const law = fc.asyncProperty(schedule, async (plan) => {
+const law = fc.property(schedule, async (plan) => {
   const { swarm, quietAt, versions } = await replay(plan)
   const all = { alice: 'finished', bob: 'finished', carol: 'finished', dora: 'finished' }
   assert.deepEqual(outcomes(swarm), all)

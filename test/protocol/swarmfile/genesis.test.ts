@@ -1,6 +1,6 @@
 // The genesis of a run: its canonical text, its id, and descriptions of differences.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { peerId } from '../../../src/base/ids.js'
 import { sha256 } from '../../../src/base/node/sha256.js'
 import { canonicalJson } from '../../../src/protocol/swarmfile/canonical-json.js'
@@ -30,12 +30,14 @@ function shuffled(value: unknown): unknown {
 }
 
 describe('Canonical JSON', () => {
-  it('does not depend on the order of keys', () => {
-    fc.assert(fc.property(fc.jsonValue(), (value) => canonicalJson(value) === canonicalJson(shuffled(value))))
+  it('does not depend on the order of keys', async () => {
+    await fc.assert(
+      fc.property(fc.jsonValue(), (value) => canonicalJson(value) === canonicalJson(shuffled(value))),
+    )
   })
 
-  it('preserves any JSON value', () => {
-    fc.assert(
+  it('preserves any JSON value', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) =>
         assert.deepEqual(JSON.parse(canonicalJson(value)), JSON.parse(JSON.stringify(value))),
       ),

@@ -1,14 +1,14 @@
 // Payload codecs.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type Codec, codecs, codecsOf } from '../../../src/protocol/vectors/codec.js'
 import { topk } from '../../../src/protocol/vectors/topk.js'
 
 describe('The fp32 codec', () => {
   const { fp32 } = codecs
 
-  it('restores every value, including signed zeros, subnormals and infinities', () => {
-    fc.assert(
+  it('restores every value, including signed zeros, subnormals and infinities', async () => {
+    await fc.assert(
       fc.property(fc.float32Array({ noNaN: true }), (values) => {
         const bytes = fp32.encode(values)
         assert.equal(bytes.byteLength, fp32.encodedBytes(values.length))
@@ -19,8 +19,8 @@ describe('The fp32 codec', () => {
   it('writes little-endian single precision', () => {
     assert.deepEqual([...fp32.encode(Float32Array.of(1, -2))], [0, 0, 0x80, 0x3f, 0, 0, 0, 0xc0])
   })
-  it('reads bytes at any offset in their buffer', () => {
-    fc.assert(
+  it('reads bytes at any offset in their buffer', async () => {
+    await fc.assert(
       fc.property(fc.float32Array({ noNaN: true }), fc.nat(7), (values, offset) => {
         const whole = new Uint8Array(offset + values.byteLength + 3)
         whole.set(fp32.encode(values), offset)
@@ -82,8 +82,8 @@ const smallestNormal = 2 ** -126
 
 describe('A codec', () => {
   for (const [name, codec] of lossy) {
-    it(`${name} writes as many bytes as announced, and reads them at any offset`, () => {
-      fc.assert(
+    it(`${name} writes as many bytes as announced, and reads them at any offset`, async () => {
+      await fc.assert(
         fc.property(finite(), fc.nat(7), (values, offset) => {
           const payload = codec.encode(values)
           assert.equal(payload.length, codec.encodedBytes(values.length))
@@ -119,8 +119,8 @@ describe('A codec', () => {
       }
     })
 
-    it(`${name} decodes any bytes of the right length to finite values, or refuses them`, () => {
-      fc.assert(
+    it(`${name} decodes any bytes of the right length to finite values, or refuses them`, async () => {
+      await fc.assert(
         fc.property(fc.integer({ min: 1, max: 300 }), fc.nat(), (count, seed) => {
           const bytes = new Uint8Array(codec.encodedBytes(count))
           for (let i = 0, state = seed; i < bytes.length; i++) {
@@ -156,8 +156,8 @@ describe('The bf16 codec', () => {
     assert.equal(rounded(1 + 2 ** -8 + 2 ** -20), 1 + 2 ** -7)
     assert.ok(Object.is(rounded(-0), -0))
   })
-  it('restores every value to within 1/256 of it', () => {
-    fc.assert(
+  it('restores every value to within 1/256 of it', async () => {
+    await fc.assert(
       fc.property(finite(), (values) => {
         const decoded = bf16.decode(bf16.encode(values), values.length)
         for (const [i, value] of values.entries())
@@ -177,8 +177,8 @@ describe('Codecs with a scale per block', () => {
     [codecs.int8, 127],
     [codecs.int4, 7],
   ] as const) {
-    it(`${codec.name} has an error of at most half a step of the block`, () => {
-      fc.assert(
+    it(`${codec.name} has an error of at most half a step of the block`, async () => {
+      await fc.assert(
         fc.property(finite(), (values) => {
           const decoded = codec.decode(codec.encode(values), values.length)
           for (const [i, peak] of peaks(values, codec.block).entries()) {
@@ -216,8 +216,8 @@ describe('Codecs with a scale per block', () => {
 })
 
 describe('The top-k codec', () => {
-  it('sends the largest values of a block, in four bits each, and nothing else', () => {
-    fc.assert(
+  it('sends the largest values of a block, in four bits each, and nothing else', async () => {
+    await fc.assert(
       fc.property(finite(), fc.constantFrom(0.01, 0.1, 0.5, 1), (values, density) => {
         fc.pre(values.length > 0)
         const codec = topk(density)

@@ -1,6 +1,6 @@
 // Digests of theta and of the outer state.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { nameOf } from '../../../src/base/content.js'
 import { sha256 } from '../../../src/base/node/sha256.js'
 import type { WholeState } from '../../../src/protocol/outer/fragments.js'
@@ -20,9 +20,9 @@ describe('The digest of theta', () => {
     assert.equal(digestVector(state.theta, sha256), expected)
     assert.equal(digestState(state, 7, sha256).digest, expected)
   })
-  it('differs if any single bit does', () => {
+  it('differs if any single bit does', async () => {
     const bit = fc.tuple(fc.nat(3), fc.nat(31))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.float32Array({ minLength: 4, maxLength: 4, noNaN: true }), bit, (theta, [at, shift]) => {
         const words = new Uint32Array(theta.slice().buffer)
         words[at] = (words[at] ^ (1 << shift)) >>> 0

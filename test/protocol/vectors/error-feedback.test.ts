@@ -1,7 +1,7 @@
 // Whatever encoding loses is sent later, whatever the verdicts on the rounds.
 
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { realWorld } from '../../../src/peer/real-world.js'
 import { encodeGradient } from '../../../src/peer/runtime/coding.js'
 import type { Codec } from '../../../src/protocol/vectors/codec.js'
@@ -54,7 +54,7 @@ const plus = (sum: readonly number[], values: Float32Array) => sum.map((value, i
 describe('Error feedback', () => {
   it('keeps the sum of applied contributions and residual equal to the applied pseudo-gradients, for any order of verdicts', async () => {
     await fc.assert(
-      fc.asyncProperty(program, async (rounds) => {
+      fc.property(program, async (rounds) => {
         let residual: Float32Array | null = null
         const open: { round: Round; due: number; applied: boolean }[] = []
         let sent = zeros

@@ -1,6 +1,6 @@
 // Which part of the parameters each fragment covers.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { fragmentAt, lengthOf, maxFragments } from '../../../src/protocol/vectors/fragments.js'
 
 const splits = fc
@@ -10,8 +10,8 @@ const splits = fc
   )
 
 describe('The fragments of a parameter vector', () => {
-  it('cover every parameter once, in order, and none of them is empty', () => {
-    fc.assert(
+  it('cover every parameter once, in order, and none of them is empty', async () => {
+    await fc.assert(
       fc.property(splits, ([parameters, count]) => {
         const all = Array.from({ length: count }, (_, index) => fragmentAt(parameters, count, index))
         const ends = all.map(({ end }) => end)
@@ -25,8 +25,8 @@ describe('The fragments of a parameter vector', () => {
     )
   })
 
-  it('start at whole SIMD vectors and differ by at most one of them in size', () => {
-    fc.assert(
+  it('start at whole SIMD vectors and differ by at most one of them in size', async () => {
+    await fc.assert(
       fc.property(splits, ([parameters, count]) => {
         const all = Array.from({ length: count }, (_, index) => fragmentAt(parameters, count, index))
         assert.ok(all.every(({ start }) => start % 4 === 0))

@@ -20,8 +20,8 @@ describe('Half precision', () => {
     assert.deepEqual(bf16ToHalf(patterns), narrowToHalf(singles))
   })
 
-  it('rounds to the nearest value, ties to even', () => {
-    fc.assert(
+  it('rounds to the nearest value, ties to even', async () => {
+    await fc.assert(
       fc.property(fc.nat(0x7bfe), fc.nat(256), (bits, part) => {
         // A 256th of a step is exact.
         const value = all[bits] + (part / 256) * (all[bits + 1] - all[bits])

@@ -1,6 +1,6 @@
 // The codec with two bits per value.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { normal } from '../../../src/base/random.js'
 import { int2 } from '../../../src/protocol/vectors/int2.js'
 import { norm, subtract } from '../../../src/protocol/vectors/vector.js'
@@ -19,8 +19,8 @@ describe('The int2 codec', () => {
     assert.ok(Math.abs((errorOf(values) / norm(values)) ** 2 - 0.119) < 0.01)
   })
 
-  it('has an error that is shorter than the values, so that error feedback converges', () => {
-    fc.assert(
+  it('has an error that is shorter than the values, so that error feedback converges', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: -1e6, max: 1e6 }), { maxLength: 300, size: 'max' }),
         (numbers) => {

@@ -1,6 +1,6 @@
 // The kernels give the bits of plain loops, wherever a vector ends within their SIMD vectors, blocks and tiles.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { noise } from '../../../src/lab/experiments/virtual/noise.js'
 import { optimizerIn } from '../../../src/protocol/outer/optimizer.js'
 import { Checksum } from '../../../src/protocol/vectors/checksum.js'
@@ -20,7 +20,7 @@ describe('The kernels of a codec', () => {
   const signs = long.subarray(0, 256).map((value) => Math.sign(value) / 1024)
 
   for (const name of ['bf16', 'int8', 'int4', 'int2'] as const)
-    it(`encode and decode ${name} like plain loops`, () => {
+    it(`encode and decode ${name} like plain loops`, async () => {
       const agrees = (values: Float32Array) => {
         const payload = codecs[name].encode(values)
         assert.deepEqual(
@@ -28,17 +28,17 @@ describe('The kernels of a codec', () => {
           plainCoded(name, values),
         )
       }
-      fc.assert(fc.property(vectors, agrees), { examples: [[long], [signs]], numRuns: 40 })
+      await fc.assert(fc.property(vectors, agrees), { examples: [[long], [signs]], numRuns: 40 })
     })
 })
 
 describe('The kernel of formulas', () => {
-  it("evaluates the rule of any method like a plain loop, also if it is a user's", () => {
+  it("evaluates the rule of any method like a plain loop, also if it is a user's", async () => {
     const users = anyFormulas.map((formulas) => outerOptions({ method: 'formulas', formulas, bufferSize: 2 }))
     const vectors = fc
       .integer({ min: 1, max: 9 })
       .chain((length) => fc.array(vectorOf(length, finite, huge), { minLength: 6, maxLength: 6 }))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(configs, users), vectors, fc.nat(1), (config, values, phase) => {
         const { rule, scalars } = optimizerIn(config).step(phase, config)
         const numbers = { ...scalars, weight: 0.3 }
@@ -86,9 +86,9 @@ describe('A checksum', () => {
     assert.equal(new Checksum().add(values.subarray(0, 100)).add(values.subarray(100)).value, of(values))
   })
 
-  it('changes with any bit, and if two values change places', () => {
+  it('changes with any bit, and if two values change places', async () => {
     const place = fc.nat(long.length - 1)
-    fc.assert(
+    await fc.assert(
       fc.property(place, place, fc.nat(31), (a, b, bit) => {
         const [flipped, swapped] = [long.slice(), long.slice()]
         new Uint32Array(flipped.buffer)[a] ^= 1 << bit

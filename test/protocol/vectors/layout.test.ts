@@ -1,6 +1,6 @@
 // The layout of parameters in one flat buffer.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { layOut, viewOf } from '../../../src/protocol/vectors/layout.js'
 
 const specs = fc.uniqueArray(
@@ -13,8 +13,8 @@ const specs = fc.uniqueArray(
 )
 
 describe('A layout', () => {
-  it('places every tensor once, without gaps, those with weight decay first', () => {
-    fc.assert(
+  it('places every tensor once, without gaps, those with weight decay first', async () => {
+    await fc.assert(
       fc.property(specs, (wanted) => {
         const layout = layOut(wanted)
         let end = 0

@@ -1,6 +1,6 @@
 // Arithmetic on flat vectors.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { firstNonFinite, norm, subtract } from '../../../src/protocol/vectors/vector.js'
 
 describe('Vector arithmetic', () => {
@@ -23,10 +23,10 @@ describe('Vector arithmetic', () => {
     assert.equal(firstNonFinite(Float32Array.of(1, 2, Number.NEGATIVE_INFINITY)), 2)
     assert.equal(firstNonFinite(Float32Array.of(-3.4028234663852886e38, 0)), -1)
   })
-  it('finds it at any position, in vectors of any length', () => {
+  it('finds it at any position, in vectors of any length', async () => {
     const values = fc.float32Array({ noNaN: true, noDefaultInfinity: true, minLength: 1, maxLength: 11 })
     const bad = fc.constantFrom(Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY)
-    fc.assert(
+    await fc.assert(
       fc.property(values, fc.nat(), bad, (finite, place, value) => {
         assert.equal(firstNonFinite(finite), -1)
         const at = place % finite.length

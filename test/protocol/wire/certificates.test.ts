@@ -1,6 +1,6 @@
 // Chains of certificates: what they prove, and that changing any byte invalidates them.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type PeerId, runId } from '../../../src/base/ids.js'
 import { type KeyPair, keyPairOfSeed, verifySignature } from '../../../src/network/admission/signatures.js'
 import {
@@ -107,9 +107,9 @@ describe('A chain of certificates', () => {
     assert.equal(peerIdOfKey(keyOfPeerId(keys[0].id)), keys[0].id)
   })
 
-  it('proves nothing if any byte of any certificate is changed', () => {
+  it('proves nothing if any byte of any certificate is changed', async () => {
     const packed = packChain(chainOfThree())
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.nat({ max: 2 }),
         fc.constantFrom('holder', 'invitation', 'inviter', 'signature'),

@@ -1,6 +1,6 @@
 // Splitting payloads into chunks and reassembling them.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CHUNK_BYTES, MAX_CHUNKS, nameOf, splitIntoChunks } from '../../../src/base/content.js'
 import { assignmentId, hash } from '../../../src/base/ids.js'
 import { sha256 } from '../../../src/base/node/sha256.js'
@@ -29,23 +29,28 @@ const payloads = fc.uint8Array({ minLength: 1, maxLength: 200 })
 const chunkSizes = fc.integer({ min: 1, max: 64 })
 
 describe('A payload split into chunks', () => {
-  it('can be reassembled in any order and with any repeats', () => {
-    fc.assert(
-      fc.property(payloads, chunkSizes, fc.infiniteStream(fc.nat()), (payload, chunkBytes, order) => {
-        const chunks = splitIntoChunks(payload, chunkBytes)
-        const assembly = new Assembly(cutOf(payload, chunkBytes), sha256)
-        const seen = new Set<number>()
-        const accept = (index: number) => {
-          const expected = seen.has(index) ? 'duplicate' : 'stored'
-          assert.equal(assembly.accept(index, chunks[index]), expected)
-          seen.add(index)
-          assert.deepEqual(assembly.missing().length, chunks.length - seen.size)
-        }
-        for (const choice of order.take(2 * chunks.length)) accept((choice as number) % chunks.length)
-        for (const index of assembly.missing()) accept(index)
-        assert(assembly.complete)
-        assert.deepEqual([...assembly.payload()], [...payload])
-      }),
+  it('can be reassembled in any order and with any repeats', async () => {
+    await fc.assert(
+      fc.property(
+        payloads,
+        chunkSizes,
+        fc.iterator(fc.nat(), { minLength: Infinity }),
+        (payload, chunkBytes, order) => {
+          const chunks = splitIntoChunks(payload, chunkBytes)
+          const assembly = new Assembly(cutOf(payload, chunkBytes), sha256)
+          const seen = new Set<number>()
+          const accept = (index: number) => {
+            const expected = seen.has(index) ? 'duplicate' : 'stored'
+            assert.equal(assembly.accept(index, chunks[index]), expected)
+            seen.add(index)
+            assert.deepEqual(assembly.missing().length, chunks.length - seen.size)
+          }
+          for (const choice of order.take(2 * chunks.length)) accept(choice % chunks.length)
+          for (const index of assembly.missing()) accept(index)
+          assert(assembly.complete)
+          assert.deepEqual([...assembly.payload()], [...payload])
+        },
+      ),
     )
   })
 

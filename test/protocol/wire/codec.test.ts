@@ -1,7 +1,7 @@
 // The codec and the envelope: valid messages survive a round trip, and invalid ones
 // are rejected with a reason.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { z } from 'zod'
 import { runId } from '../../../src/base/ids.js'
 import { CONTROL_CAP_BYTES, decode, encode, MalformedMessage } from '../../../src/protocol/wire/codec.js'
@@ -28,24 +28,24 @@ function malformed(bytes: Uint8Array, schema: z.ZodType = messageSchema): string
 }
 
 describe('The codec', () => {
-  it('preserves every message', () => {
-    fc.assert(
+  it('preserves every message', async () => {
+    await fc.assert(
       fc.property(messages, (message) => {
         assert.deepEqual(decode(encode(message), messageSchema, CONTROL_CAP_BYTES), message)
       }),
     )
   })
 
-  it('preserves hellos, their answers and bulk names', () => {
+  it('preserves hellos, their answers and bulk names', async () => {
     const survives = <T>(values: fc.Arbitrary<T>, schema: z.ZodType<T>) =>
       fc.assert(
         fc.property(values, (value) => {
           assert.deepEqual(decode(encode(value), schema, CONTROL_CAP_BYTES), value)
         }),
       )
-    survives(hellos, helloSchema)
-    survives(helloAnswers, helloAnswerSchema)
-    survives(bulkNames, bulkNameSchema)
+    await survives(hellos, helloSchema)
+    await survives(helloAnswers, helloAnswerSchema)
+    await survives(bulkNames, bulkNameSchema)
   })
 
   it('reports surplus bytes without printing the data before them', () => {
@@ -53,8 +53,8 @@ describe('The codec', () => {
     assert.equal(malformed(bytes), 'not msgpack: Data read, but end of buffer not reached')
   })
 
-  it('rejects arbitrary bytes as malformed and never fails in any other way', () => {
-    fc.assert(
+  it('rejects arbitrary bytes as malformed and never fails in any other way', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 2000 }), (bytes) => {
         malformed(bytes)
       }),
@@ -62,8 +62,8 @@ describe('The codec', () => {
     )
   })
 
-  it('either rejects a message with a changed byte or returns a valid message', () => {
-    fc.assert(
+  it('either rejects a message with a changed byte or returns a valid message', async () => {
+    await fc.assert(
       fc.property(messages, fc.nat(), fc.integer({ min: 1, max: 255 }), (message, at, change) => {
         const bytes = encode(message)
         bytes[at % bytes.byteLength] ^= change
@@ -77,8 +77,8 @@ describe('The codec', () => {
     )
   })
 
-  it('rejects an incomplete message', () => {
-    fc.assert(
+  it('rejects an incomplete message', async () => {
+    await fc.assert(
       fc.property(messages, fc.nat(), (message, at) => {
         const bytes = encode(message)
         malformed(bytes.subarray(0, at % bytes.byteLength))
@@ -135,8 +135,8 @@ describe('The codec', () => {
     assert.equal(({} as { polluted?: boolean }).polluted, undefined)
   })
 
-  it('preserves chunk frames with their bytes', () => {
-    fc.assert(
+  it('preserves chunk frames with their bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 1000 }), fc.nat({ max: 700 }), (bytes, index) => {
         const frame = { type: 'chunk' as const, payload: 'd'.repeat(64), index, bytes, reached: [] }
         const back = decode(encode(frame), gradientFrameSchema, CONTROL_CAP_BYTES)
@@ -149,8 +149,8 @@ describe('The codec', () => {
 })
 
 describe('An envelope', () => {
-  it('can be opened in its own run', () => {
-    fc.assert(
+  it('can be opened in its own run', async () => {
+    await fc.assert(
       fc.property(runs, messages, (run, message) => {
         assert.deepEqual(open(seal(run, message), run, messageSchema, CONTROL_CAP_BYTES), message)
       }),
@@ -176,8 +176,8 @@ describe('An envelope', () => {
     )
   })
 
-  it('is always either valid, malformed or foreign, whatever the bytes', () => {
-    fc.assert(
+  it('is always either valid, malformed or foreign, whatever the bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 500 }), (bytes) => {
         assert.throws(() => open(bytes, RUN, messageSchema, CONTROL_CAP_BYTES), MalformedMessage)
       }),

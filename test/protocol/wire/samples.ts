@@ -1,6 +1,6 @@
 // Arbitrary messages, entries and manifests for the property tests.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { codecNames } from '../../../src/base/codec-names.js'
 import { CHUNK_BYTES } from '../../../src/base/content.js'
 import { assignmentId, hash, peerId, runId } from '../../../src/base/ids.js'

@@ -1,6 +1,6 @@
 // Messages that are too large for one frame are split into valid parts with the same meaning.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { peerId, runId } from '../../../src/base/ids.js'
 import type { AdmitEntry, Entry } from '../../../src/protocol/core/ledger/entries.js'
 import type { Append, Message } from '../../../src/protocol/core/messages.js'
@@ -43,8 +43,8 @@ const received = (message: Message): Message[] =>
   sealedFrames(RUN, message).map((frame) => open(frame, RUN, messageSchema, CONTROL_CAP_BYTES))
 
 describe('A message', () => {
-  it('that fits is sent unchanged in one frame', () => {
-    fc.assert(
+  it('that fits is sent unchanged in one frame', async () => {
+    await fc.assert(
       fc.property(messages, (message) => {
         assert.deepEqual(received(message), [message])
       }),

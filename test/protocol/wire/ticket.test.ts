@@ -1,6 +1,6 @@
 // Tickets: writing, reading, and recognising damaged copies.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { peerId, runId } from '../../../src/base/ids.js'
 import { UserError } from '../../../src/base/user-error.js'
 import { fromBase58, toBase58 } from '../../../src/protocol/wire/base58.js'
@@ -36,8 +36,10 @@ const isUserError = (pattern: RegExp) => (error: unknown) =>
   error instanceof UserError && error.kind === 'usage' && pattern.test(error.message)
 
 describe('A ticket', () => {
-  it('survives being written and read', () => {
-    fc.assert(fc.property(tickets, (written) => assert.deepEqual(readTicket(writeTicket(written)), written)))
+  it('survives being written and read', async () => {
+    await fc.assert(
+      fc.property(tickets, (written) => assert.deepEqual(readTicket(writeTicket(written)), written)),
+    )
   })
 
   it('is one word of letters and digits', () => {
@@ -83,9 +85,9 @@ describe('A ticket', () => {
     assert.deepEqual(readTicket(text), written)
   })
 
-  it('is rejected with a reason if a character is changed, swapped, missing or added', () => {
+  it('is rejected with a reason if a character is changed, swapped, missing or added', async () => {
     const text = writeTicket(ticket)
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.nat({ max: text.length - 8 }),
         fc.constantFrom('change', 'swap', 'drop', 'add', 'double'),
@@ -119,8 +121,8 @@ describe('A ticket', () => {
 })
 
 describe('Base 58', () => {
-  it('preserves bytes, including leading zeros', () => {
-    fc.assert(
+  it('preserves bytes, including leading zeros', async () => {
+    await fc.assert(
       fc.property(fc.nat({ max: 4 }), fc.uint8Array({ maxLength: 80 }), (zeros, tail) => {
         const bytes = Uint8Array.from([...new Array<number>(zeros).fill(0), ...tail])
         assert.deepEqual(fromBase58(toBase58(bytes)), bytes)

@@ -107,7 +107,7 @@ describe('A batch split into micro-batches', () => {
   const rows = fc.integer({ min: 1, max: 300 })
   const most = fc.oneof(fc.integer({ min: 1, max: 300 }), fc.constant(Number.POSITIVE_INFINITY))
 
-  it('has every row once, in order, in as few parts as the limit allows', () => {
+  it('has every row once, in order, in as few parts as the limit allows', async () => {
     const law = fc.property(rows, most, (batch, limit) => {
       const parts = microBatches(new Int32Array(2 * batch), pairs, limit)
       assert.equal(parts.length, Math.ceil(batch / Math.min(batch, limit)))
@@ -119,19 +119,19 @@ describe('A batch split into micro-batches', () => {
       }
       assert.equal(next, batch)
     })
-    fc.assert(law)
+    await fc.assert(law)
   })
 
-  it('has parts of at most two sizes, and a smaller one is the last', () => {
+  it('has parts of at most two sizes, and a smaller one is the last', async () => {
     const law = fc.property(rows, most, (batch, limit) => {
       const sizes = microBatchSizes(batch, limit)
       assert.ok(sizes.length <= 2)
       if (sizes.length === 2) assert.ok(sizes[1] < sizes[0])
     })
-    fc.assert(law)
+    await fc.assert(law)
   })
 
-  it('has a running mean that equals the mean over all rows', () => {
+  it('has a running mean that equals the mean over all rows', async () => {
     const law = fc.property(rows, most, (batch, limit) => {
       const parts = microBatches(new Int32Array(2 * batch), pairs, limit)
       const valueAt = (row: number) => Math.sin(row)
@@ -144,7 +144,7 @@ describe('A batch split into micro-batches', () => {
       )
       assert.ok(Math.abs(mean - meanOf(0, batch)) < 1e-12)
     })
-    fc.assert(law)
+    await fc.assert(law)
   })
 
   it('gives each part its own tokens', () => {

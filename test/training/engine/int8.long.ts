@@ -127,7 +127,7 @@ describe('Int8 products', () => {
       [...storedOf(one).values()].filter(({ type }) => type === 'int8').length
     assert.deepEqual([matricesIn(graph), Math.max(...segmentsOf(graph, 1_000).map(matricesIn))], [4, 1])
     const passedOn = segmentsOf(graph, 1).flatMap(({ inputs }) => inputs.map(({ value }) => value.type))
-    assert.ok(!passedOn.includes('float16'), 'Node 24 cannot pass on float16')
+    assert.ok(!passedOn.includes('float16'), 'the binding cannot pass on float16')
 
     const batch = Int32Array.from({ length: model.rowLength }, (_, i) => i)
     const evaluated = async (one: Model) => (await hostEngine(one, options, 1)).infer(theta).evaluate(batch)

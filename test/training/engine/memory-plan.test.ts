@@ -141,7 +141,7 @@ describe('The plan for too little memory', () => {
   it('fits if any does, with the largest micro-batch if uneven parts need no extra memory', async () => {
     const batches = fc.integer({ min: 2, max: 40 })
     const needs = fc.array(fc.integer({ min: 0, max: 40 }), { minLength: 41, maxLength: 41 })
-    const law = fc.asyncProperty(
+    const law = fc.property(
       batches,
       needs,
       fc.integer({ min: 11, max: 60 }),

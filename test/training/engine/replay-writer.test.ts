@@ -1,7 +1,7 @@
 // What the base writes for replay, and how it fills the rows.
 
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { idOf } from '../../../src/base/tokens.js'
 import type { DataLoader } from '../../../src/protocol/inner/batches.js'
 import { packedLength, replayUnits, rowsOfBatch } from '../../../src/protocol/inner/packed-row.js'
@@ -126,12 +126,12 @@ describe('The base writes', () => {
 })
 
 describe('Rows with replay', () => {
-  it('keep the targets of plain text, and weigh replay against them as asked, whatever fits', () => {
+  it('keep the targets of plain text, and weigh replay against them as asked, whatever fits', async () => {
     const lengths = fc.array(fc.tuple(fc.integer({ min: 1, max: 5 }), fc.integer({ min: 1, max: 9 })), {
       minLength: 1,
     })
     const text = { batch: () => Int32Array.of(0, 1, 2, 3, 4, 5) } as unknown as DataLoader
-    fc.assert(
+    await fc.assert(
       fc.property(
         lengths,
         fc.integer({ min: 7, max: 40 }),

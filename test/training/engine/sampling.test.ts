@@ -1,6 +1,6 @@
 // Drawing tokens from logits.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Sampling } from '../../../src/protocol/ports/trainer.js'
 import { sample } from '../../../src/training/engine/generation/sampling.js'
 
@@ -41,7 +41,7 @@ describe('A sampled token', () => {
     assert.deepEqual(drawn({ topK: 2, topP: 0.7 }), new Set([2]))
   })
 
-  it('is always a token, whatever the logits', () => {
+  it('is always a token, whatever the logits', async () => {
     const anySampling = fc.record(
       {
         temperature: fc.constantFrom(0, 0.5, 1, 2),
@@ -55,7 +55,7 @@ describe('A sampled token', () => {
       maxLength: 9,
     })
     const draw = fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true })
-    fc.assert(
+    await fc.assert(
       fc.property(values, draw, anySampling, (list, uniform, sampling) => {
         const token = sample(Float32Array.from(list), sampling, uniform)
         assert.ok(token >= 0 && token < list.length)

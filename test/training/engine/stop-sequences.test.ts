@@ -1,6 +1,6 @@
 // Generated text ends with a sequence of tokens that is not part of the output.
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { StopSequences } from '../../../src/training/engine/generation/continuation.js'
 
 /** The output for a text that is generated token by token. */
@@ -23,7 +23,7 @@ describe('The ending of a text', () => {
     assert.deepEqual(told([1, 9, 5], [[3, 4], [9]]), [1])
   })
 
-  it('keeps everything before it in the output', () => {
+  it('keeps everything before it in the output', async () => {
     const token = fc.integer({ min: 0, max: 2 })
     const endings = fc.array(fc.array(token, { minLength: 1, maxLength: 3 }), { maxLength: 3 })
     const law = fc.property(fc.array(token, { maxLength: 12 }), endings, (text, all) => {
@@ -35,6 +35,6 @@ describe('The ending of a text', () => {
       if (end < 0) assert.equal(shown.length, text.length)
       else assert(shown.length <= end && !isEnded(shown.length))
     })
-    fc.assert(law)
+    await fc.assert(law)
   })
 })

@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { vectorIn } from '../../../src/base/node/file-vector.js'
 import { sliceValues } from '../../../src/base/slices.js'
 import { wholeOf } from '../../../src/base/vectors.js'
@@ -190,12 +190,12 @@ describe("A user's loop", () => {
     await assert.rejects(starting, { name: 'AbortError' })
   })
 
-  it('is quoted by its own exception, and not by that of torchrun', () => {
+  it('is quoted by its own exception, and not by that of torchrun', async () => {
     const output =
       '[rank1]: ValueError: bad row\r\ntorch.distributed.elastic.errors.ChildFailedError: \n====\n'
     assert.equal(causeIn(output), 'ValueError: bad row')
     assert.equal(causeIn('Killed\n====\n'), 'Killed')
-    fc.assert(fc.property(fc.string({ unit: 'binary' }), (text) => !/[\r\n]/.test(causeIn(text))))
+    await fc.assert(fc.property(fc.string({ unit: 'binary' }), (text) => !/[\r\n]/.test(causeIn(text))))
   })
 })
 

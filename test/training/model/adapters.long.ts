@@ -211,7 +211,7 @@ describe('The rounding of a base', () => {
   const blocks = fc.float32Array({ minLength: 2 * BLOCK, maxLength: 2 * BLOCK, min: -8, max: 8, noNaN: true })
 
   for (const bits of [8, 4] as const)
-    it(`in ${bits} bits errs by at most one level of each block, and half of one except at the top`, () => {
+    it(`in ${bits} bits errs by at most one level of each block, and half of one except at the top`, async () => {
       const law = fc.property(blocks, (values) => {
         const back = dequantize(quantize(values, bits), values.length, bits)
         for (const [i, value] of values.entries()) {
@@ -225,7 +225,7 @@ describe('The rounding of a base', () => {
           )
         }
       })
-      fc.assert(law, { numRuns: 50 })
+      await fc.assert(law, { numRuns: 50 })
     })
 
   for (const baseBits of [16, 8, 4] as const)

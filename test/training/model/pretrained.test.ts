@@ -113,7 +113,7 @@ const refused = (config: object, message: RegExp) =>
   )
 
 describe('A config.json of transformers', () => {
-  it('preserves the sizes of every Llama, Qwen2 and Qwen3, and the length of their earlier training texts', () => {
+  it('preserves the sizes of every Llama, Qwen2 and Qwen3, and the length of their earlier training texts', async () => {
     const anyChoice = fc.record({
       preset: fc.constantFrom('mini' as const, 'smol-135m' as const),
       variant: fc.constantFrom('llama' as const, 'qwen2' as const, 'qwen3' as const),
@@ -130,7 +130,7 @@ describe('A config.json of transformers', () => {
         ),
       }),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(anyChoice, fc.integer({ min: 1, max: 9 }), ({ keyHeads, ...rest }, vocabulary) => {
         const choice = { ...rest, keyHeads, heads: 2 * keyHeads, context: 512 }
         assertReadBack({ kind: 'llama', config: resolveLlama(choice, vocabulary) })
@@ -163,7 +163,7 @@ describe('A config.json of transformers', () => {
     refused({ ...older, attention_bias: true }, /attention_bias/)
   })
 
-  it('preserves the sizes of every model that it was written for', () => {
+  it('preserves the sizes of every model that it was written for', async () => {
     const anySizes = fc.record({
       preset: fc.constantFrom('mini' as const, 'neo-125m' as const),
       heads: fc.integer({ min: 1, max: 4 }),
@@ -171,7 +171,7 @@ describe('A config.json of transformers', () => {
       layers: fc.integer({ min: 1, max: 5 }),
       context: fc.integer({ min: 1, max: 400 }),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(anySizes, fc.integer({ min: 1, max: 9 }), ({ heads, headSize, ...rest }, vocabulary) => {
         const config = resolveModel({ ...rest, heads, width: heads * headSize }, vocabulary)
         assertReadBack({ kind: 'gpt', config })

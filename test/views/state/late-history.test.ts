@@ -1,7 +1,7 @@
 // The state of a swarm whose history arrives late, and out of order.
 
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { assignmentId, peerId } from '../../../src/base/ids.js'
 import type { EventRecord } from '../../../src/protocol/core/reports.js'
 import { recordsOf } from '../../../src/protocol/records.js'
@@ -25,9 +25,9 @@ describe('A history that arrives late', () => {
       here,
     )
 
-  it('counts every version once, in any order, and leaves the clock alone', () => {
+  it('counts every version once, in any order, and leaves the clock alone', async () => {
     const twice = Array.from({ length: 200 }, (_, i) => applied(i, 1 + (i % 100), 'anser'))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.shuffledSubarray(twice, { minLength: 200 }), (records) => {
         const state = recalled(records)
         assert.deepEqual(

@@ -66,5 +66,4 @@ export type Request = {
   [Name in keyof Requests]: { readonly id: number; readonly name: Name; readonly parameters: Requests[Name] }
 }[keyof Requests]
 export type Reply =
-  | { readonly id: number; readonly result: unknown }
-  | { readonly id: number; readonly error: string }
+  { readonly id: number; readonly result: unknown } | { readonly id: number; readonly error: string }

@@ -1,6 +1,5 @@
 // A standalone relay, which belongs to no run. It connects peers with each other, answers STUN requests, and
 // takes part in the DHT.
-import '../../polyfill.js'
 import { privateKeyFromProtobuf } from '@libp2p/crypto/keys'
 import { identify, identifyPush } from '@libp2p/identify'
 import { noise } from '@libp2p/noise'

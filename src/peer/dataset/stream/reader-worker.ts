@@ -30,8 +30,7 @@ export interface ReaderSetup {
 
 /** A warning is given once for each topic. `doing` says what takes long, and is null once it is done. */
 export type ReaderNotice =
-  | { readonly warning: string; readonly topic: string }
-  | { readonly doing: string | null }
+  { readonly warning: string; readonly topic: string } | { readonly doing: string | null }
 
 export interface ReaderService {
   /** @param wasAwaited whether training had to wait for the previous block */

@@ -72,7 +72,7 @@ export class TokenizerThreads {
     this.#period = { since: now, blocks: 0, awaited: 0, ms: 0 }
     const isBusy = period.ms > (this.count * (now - period.since)) / 2
     if (!isBusy || 2 * period.awaited < period.blocks) return
-    for (const wanted = Math.min(this.most, 2 * this.count); this.count < wanted; ) this.#start()
+    for (const wanted = Math.min(this.most, 2 * this.count); this.count < wanted;) this.#start()
   }
 
   /** A thread counts as busy until it has loaded the tokenizer, and for good if it cannot. */

@@ -57,7 +57,7 @@ async function writeAt(path: string, at: number, values: ArrayBufferView): Promi
   const bytes = bytesUnder(values)
   const file = await open(path, 'r+')
   try {
-    for (let done = 0; done < bytes.length; )
+    for (let done = 0; done < bytes.length;)
       done += (await file.write(bytes, done, bytes.length - done, at + done)).bytesWritten
   } finally {
     await file.close()

@@ -73,7 +73,7 @@ function groupsOf({ nodes, outputs }: Graph, bytes: number): Set<Node>[] {
   for (const node of nodes) {
     if (node.inputs.every(isConstant)) constant.add(node)
     else add(node)
-    // Rows of a table must be widened first. On Node 24, float16 is returned as a Float16Array, which ONNX Runtime's binding
+    // Rows of a table must be widened first. float16 is returned as a Float16Array, which ONNX Runtime's binding
     // reads as empty.
     if (mapped < bytes || node.outputs.some(({ type }) => type === 'float16')) continue
     groups.push(new Set())

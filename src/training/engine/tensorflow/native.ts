@@ -103,7 +103,7 @@ function isMissing(error: unknown, name: string): boolean {
   return /^(ERR_)?MODULE_NOT_FOUND$/.test(code) && message.includes(`'${name}'`)
 }
 
-/** The binding calls functions that Node 22 deprecates and Node 23 removed. */
+/** The binding calls functions that Node no longer has. */
 function restoreHelpers(): void {
   const helpers = {
     isNullOrUndefined: (value: unknown) => value === null || value === undefined,

@@ -8,8 +8,7 @@ import { type AverageGradient, RoundAborted, type StepGradient } from '../../../
 
 /** A gradient stays in the training thread, where jobs that the main thread sends replace it with the average. */
 type Question =
-  | { readonly shard: number; readonly block: number }
-  | { readonly gradient: Omit<StepGradient, 'values'> }
+  { readonly shard: number; readonly block: number } | { readonly gradient: Omit<StepGradient, 'values'> }
 
 export type StepRequest = Question & { readonly id: number }
 

@@ -14,13 +14,7 @@ const elementBytes = {
 } as const
 export type ElementType = keyof typeof elementBytes
 export type ElementArray =
-  | Float32Array
-  | Int32Array
-  | Uint32Array
-  | Uint16Array
-  | BigInt64Array
-  | Uint8Array
-  | Int8Array
+  Float32Array | Int32Array | Uint32Array | Uint16Array | BigInt64Array | Uint8Array | Int8Array
 
 /**
  * An attribute of an operator. ONNX distinguishes integers from

@@ -57,7 +57,7 @@ describe('Flat buffers', () => {
       buffers.write(1, expected.slice(from, to), from)
       assert.deepEqual(buffers.read(1, ...read), expected.subarray(...read))
     })
-    fc.assert(law)
+    await fc.assert(law)
     assert.deepEqual(buffers.read(0), new Float32Array(layout.size))
   })
 
@@ -98,7 +98,7 @@ describe('A kernel over flat buffers', () => {
     return { values: views.map((view) => view.slice()), squares: squares(gradient, COUNT) }
   }
 
-  it('gives the same result at any address, beyond 2 GiB and up to the last byte', () => {
+  it('gives the same result at any address, beyond 2 GiB and up to the last byte', async () => {
     const expected = resultsAt(0)
     assert.ok(expected.squares > 0)
     const last = PAGES * 65536 - 4 * BYTES
@@ -109,6 +109,6 @@ describe('A kernel over flat buffers', () => {
       fc.constant(last),
     )
     const law = fc.property(places, (start) => assert.deepEqual(resultsAt(start), expected))
-    fc.assert(law, { numRuns: 30 })
+    await fc.assert(law, { numRuns: 30 })
   })
 })

@@ -32,7 +32,7 @@ const broadcasting = fc
   })
 
 describe('The shape of an elementwise operation', () => {
-  it('matches TensorFlow.js for all shapes, including those that do not broadcast', () => {
+  it('matches TensorFlow.js for all shapes, including those that do not broadcast', async () => {
     const result = (work: () => readonly number[]) => {
       try {
         return work()
@@ -40,7 +40,7 @@ describe('The shape of an elementwise operation', () => {
         return 'refused'
       }
     }
-    fc.assert(
+    await fc.assert(
       fc.property(shapes, shapes, (a, b) => {
         const expected = result(() => tf.broadcast_util.assertAndGetBroadcastShape(a, b))
         assert.deepEqual(
@@ -83,7 +83,7 @@ describe('An elementwise operation', () => {
   it('broadcasts as on the cpu backend, for all kinds of operands', async () => {
     const operation = fc.constantFrom(...operations)
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         broadcasting,
         operation,
         sides,

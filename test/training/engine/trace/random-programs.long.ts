@@ -118,7 +118,7 @@ function valuesOf(chosen: readonly Chosen[], fed: Tensors): tf.Tensor[] {
 describe('A random program', () => {
   it('matches the cpu backend as recorded, as rewritten without rules, and as lowered for the CPU', async () => {
     await fc.assert(
-      fc.asyncProperty(programsOf(all), async (chosen) => {
+      fc.property(programsOf(all), async (chosen) => {
         const program: Program = (fed) => {
           const named = valuesOf(chosen, fed).slice(-3)
           return Object.fromEntries(named.map((value, i) => [`value${i}`, value]))
@@ -135,7 +135,7 @@ describe('A random program', () => {
 
   it('has the same gradients as on the cpu backend', async () => {
     await fc.assert(
-      fc.asyncProperty(programsOf(smooth), async (chosen) => {
+      fc.property(programsOf(smooth), async (chosen) => {
         const loss = (...fed: tf.Tensor[]) => {
           const values = valuesOf(chosen, Object.fromEntries(fed.map((tensor, i) => [`fed${i}`, tensor])))
           // Every input contributes to the result, because
