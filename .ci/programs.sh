@@ -30,10 +30,6 @@ install_browsers() { debian chromium firefox-esr; }
 install_compiler() { debian g++; }
 install_slurm() { debian slurmctld slurmd slurm-client; }
 install_wine() { debian wine wine64; }
-# The newest Node that the project supports.
-install_node() { conda node nodejs=24; }
-# A PyTorch for CPUs, a third the size of PyPI's.
-install_torch() { conda torch pytorch-cpu=2.14; }
 install_llama() { conda llama.cpp 'llama.cpp=9222=cpu*'; }
 install_ollama() { conda ollama 'ollama=0.24=cpu*'; }
 install_archive() { npm pack --loglevel error --pack-destination "$scratch"; }
@@ -49,21 +45,24 @@ install_tensorflow() {
   once tensorflow "$(cat "$script")" sh "$script" "$programs/tensorflow"
 }
 
-install_transformers() { # beside the Python of install_torch, so that the engine torch is tested without them
-  local requirements=$(grep -v '^torch==' test/e2e/reference/requirements.txt)
-  install_torch
-  once transformers "$(cat "$programs/torch/installed") $requirements" venv_with $requirements
+with_python() { # with_python VERSION FOLDER ARGUMENT...: installs that Python, and calls its pip
+  micromamba create -q -y -p "$programs/$2" -c conda-forge "python=$1" pip
+  "$programs/$2/bin/python" -m pip install -q --no-cache-dir "${@:3}"
 }
 
-venv_with() { # venv_with REQUIREMENT...
-  "$programs/torch/bin/python" -m venv --system-site-packages "$programs/transformers"
-  "$programs/transformers/bin/pip" install -q "$@"
+# The oldest Python and PyTorch that skein supports. The engine torch is tested with nothing else.
+install_torch() {
+  local wanted=(3.14 torch torch==2.14.1 numpy)
+  once torch "${wanted[*]}" with_python "${wanted[@]}"
+}
+
+install_transformers() {
+  local requirements=test/e2e/reference/requirements.txt
+  once transformers "$(cat $requirements)" with_python 3.15 transformers -r $requirements
 }
 
 use() { # use NAME: tells the tests where an installation is
   case $1 in
-    # Node 20 has no compile cache.
-    node) export SKEIN_NEWEST_NODE=$programs/node/bin NODE_COMPILE_CACHE=$scratch/compiled ;;
     torch) export SKEIN_PYTHON=$programs/torch/bin/python ;;
     transformers) export SKEIN_REFERENCE_VENV=$programs/transformers ;;
     llama) export SKEIN_LLAMA_CPP=$programs/llama.cpp ;;
@@ -73,6 +72,8 @@ use() { # use NAME: tells the tests where an installation is
     archive) export SKEIN_PACKED=$(echo "$scratch"/skein-*.tgz) ;;
   esac
 }
+
+export NODE_COMPILE_CACHE=$scratch/compiled
 
 # Idle threads of PyTorch and llama.cpp would spin, at the cost of the other lanes.
 export OMP_WAIT_POLICY=PASSIVE

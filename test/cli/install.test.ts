@@ -71,7 +71,7 @@ describe('The build of PyTorch', () => {
     const pinned = readFileSync('test/e2e/reference/requirements.txt', 'utf8').split('\n')
     for (const one of tested.others) assert.ok(pinned.includes(one.replace('~=', '==')), one)
     assert.equal(`2.${Number(/^torch==2\.(\d+)/.exec(pinned[0])?.[1]) + 1}`, tested.torch.before)
-    assert.ok(readFileSync('.ci/programs.sh', 'utf8').includes(`pytorch-cpu=${tested.torch.from};`))
+    assert.ok(readFileSync('.ci/programs.sh', 'utf8').includes(`torch==${tested.torch.from}.`))
   })
 })
 
@@ -79,7 +79,7 @@ const standIn = `#!/bin/sh
 echo "$*" >> "$XDG_CACHE_HOME/calls"
 case "$*" in
   *"$FAILING"*) echo 'it broke' >&2; exit 1 ;;
-  *version_info*) echo 12 ;;
+  *version_info*) echo 14 ;;
   *'-m venv'*) /bin/mkdir "$4/bin" && /bin/ln -s "$0" "$4/bin/python" ;;
   *'import torch'*) echo 2.16.0 True ;;
 esac
@@ -92,7 +92,7 @@ if (process.platform !== 'win32')
     beforeEach(() => {
       folder = mkdtempSync(join(tmpdir(), 'skein-install-'))
       writeFileSync(join(folder, 'python3'), '#!/bin/sh\necho 9\n', { mode: 0o755 })
-      writeFileSync(join(folder, 'python3.12'), standIn, { mode: 0o755 })
+      writeFileSync(join(folder, 'python3.14'), standIn, { mode: 0o755 })
       process.env = { PATH: folder, XDG_CACHE_HOME: folder, FAILING: 'no step' }
     })
     afterEach(() => {
@@ -124,6 +124,12 @@ if (process.platform !== 'win32')
       assert.match(readFileSync(join(folder, 'calls'), 'utf8'), / torch<[\d.]+ --index-url \S+\/cu128\n/)
     })
 
+    it('prefers Python 3.14 only for a build that has none for a newer one', async () => {
+      writeFileSync(join(folder, 'python3'), '#!/bin/sh\necho 15\n')
+      assert.match((await install('--dry-run')).stdout, /with python3\.14\n/)
+      assert.match((await install('--dry-run', '--build', 'cu130')).stdout, /with python3\n/)
+    })
+
     it('says that SKEIN_PYTHON comes first', async () => {
       process.env.SKEIN_PYTHON = 'own'
       assert.match((await install()).stdout, /unset SKEIN_PYTHON/)
@@ -145,7 +151,7 @@ if (process.platform !== 'win32')
       await install()
       const before = [found(), readdirSync(root())]
       for (const [step, advice] of [
-        ['version_info', /install Python 3\.10 or later/],
+        ['version_info', /install Python 3\.14 or later/],
         ['-m venv', /it broke.*python3-venv/s],
         ['--index-url', /it broke.*--build pypi/s],
         ['transformers~=', /it broke.*check the network/s],
@@ -159,7 +165,7 @@ if (process.platform !== 'win32')
     })
 
     it('changes nothing with --dry-run', async () => {
-      assert.match((await install('--dry-run')).stdout, /^Would install .* with python3\.12\n.*cu126\n/)
+      assert.match((await install('--dry-run')).stdout, /^Would install .* with python3\.14\n.*cu126\n/)
       assert.ok(!existsSync(root()))
     })
   })

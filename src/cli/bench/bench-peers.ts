@@ -115,7 +115,7 @@ Example:
   skein bench peers --python ~/torch/bin/python --corpus tinyshakespeare.txt --rounds 1
 
 To install a suitable Python environment:
-  python3 -m venv torch && torch/bin/pip install torch==2.9.1 hivemind==1.1.12 numpy==2.2.6`,
+  python3.13 -m venv torch && torch/bin/pip install torch==2.9.1 hivemind==1.1.12 numpy==2.2.6`,
     )
     .action(async (options: BenchPeersOptions) => exit(await benchContestants(context, options)))
 }

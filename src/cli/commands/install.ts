@@ -30,7 +30,7 @@ export function addInstall(program: Command, { io }: CommandContext, exit: (code
     )
     .option(
       '--python <command>',
-      'Python to install it for; example: --python python3.12 (default: one on the PATH that is recent enough)',
+      'Python to install it for; example: --python python3.15 (default: one on the PATH that is recent enough)',
     )
     .option('--dry-run', 'only says what it would install; example: --dry-run', false)
     .addHelpText('after', '\nExample:\n  skein install torch')
@@ -48,7 +48,7 @@ function parseBuild(name: string): string {
 async function install({ build, python, dryRun }: InstallOptions, io: Io): Promise<void> {
   const say = (line: string) => io.stdout.write(`${line}\n`)
   const { name, gpu, advice }: TorchBuild = build === undefined ? chooseBuild() : { name: build, gpu: null }
-  const base = findPython(python, io.env)
+  const base = findPython(python, name, io.env)
   say(`${dryRun ? 'Would install' : 'Installing'} PyTorch, transformers and PEFT with ${base}`)
   if (build === undefined) say(`  for   ${gpu ?? 'the CPU, as no supported GPU was found'}`)
   say(`  from  ${indexOf(name) ?? 'PyPI'}`)

@@ -15,7 +15,7 @@ import {
   systemPython,
 } from '../../training/engine/torch/installation.js'
 import type { Io } from '../io.js'
-import { indexOf, isOutdated, PYPI } from './torch-build.js'
+import { hasEnded, indexOf, isOutdated, PYPI } from './torch-build.js'
 
 export interface Installation {
   readonly python: string
@@ -41,11 +41,11 @@ const evaluate = (python: string, code: string, env: NodeJS.ProcessEnv) =>
   spawnSync(python, [ISOLATED, '-c', code], { encoding: 'utf8', env, windowsHide: true })
 
 /** @throws UserError if there is no Python that is recent enough */
-export function findPython(given: string | undefined, env: NodeJS.ProcessEnv): string {
+export function findPython(given: string | undefined, build: string, env: NodeJS.ProcessEnv): string {
   // macOS and some servers keep an old python3 beside newer ones. On Windows, often only `py` is on the PATH.
-  const others =
-    process.platform === 'win32' ? ['py'] : [14, 13, 12, 11, 10].map((minor) => `python3.${minor}`)
-  const found = (given === undefined ? [systemPython, ...others] : [given]).find(
+  const others = process.platform === 'win32' ? ['py'] : ['python3.15', 'python3.14']
+  const usual = [...(hasEnded(build) ? ['python3.14'] : []), systemPython, ...others]
+  const found = (given === undefined ? usual : [given]).find(
     (python) =>
       Number(evaluate(python, 'import sys; print(sys.version_info[1])', env).stdout) >= LEAST_PYTHON,
   )
@@ -113,7 +113,9 @@ async function createEnvironment(folder: string, build: string, base: string, io
     [
       retry,
       ...(index === null ? [] : [`if this machine reaches only PyPI, use --build ${PYPI}`]),
-      'if there is no PyTorch for this version of Python, name another with --python',
+      hasEnded(build)
+        ? 'this build needs Python 3.14, which you can name with --python'
+        : 'if there is no PyTorch for this version of Python, name another with --python',
     ].join('; '),
   )
   // PyTorch's indexes lack these.

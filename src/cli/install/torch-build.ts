@@ -72,7 +72,7 @@ export function chooseBuild(
     throw new UserError(
       'engine',
       `the tested versions of PyTorch need NVIDIA's driver ${needed} or later for this GPU, but this machine has ${driver}`,
-      `update the driver, or install an older, untested PyTorch with \`skein install torch --build ${hasNewest ? 'cu128' : 'cu118'}\``,
+      `update the driver${hasNewest ? ', or install an older, untested PyTorch with `skein install torch --build cu128`' : ''}`,
     )
   if (hasOldest && !hasNewest) return { name: 'cu126', gpu }
   if (driver < drivers.cuda13) {
@@ -84,6 +84,9 @@ export function chooseBuild(
 
 /** Whether PyTorch dropped this build before the oldest version that skein is tested with. */
 export const isOutdated = (build: string): boolean => /^(cu1(1\d|2[^6])|rocm([1-6]\.|7\.[01]$))/.test(build)
+
+/** Whether PyTorch dropped this build before it supported Python 3.15. */
+export const hasEnded = (build: string): boolean => build === 'cu126' || isOutdated(build)
 
 /** Whether the kernels of flash-linear-attention are an option. */
 export const isCudaOnLinux = (build: string): boolean =>

@@ -65,10 +65,10 @@ describe('Missing PyTorch', () => {
         writeFileSync(python, `#!/bin/sh\necho ${line}\n`, { mode: 0o755 })
         return failure(python)
       }
-      assert.match((await answering('10 torch')).message, /python lacks torch$/)
-      const { message, remedy } = await answering('9')
-      assert.match(message, /is only Python 3\.9$/)
-      assert.match(remedy, /^install Python 3\.10 or later/)
+      assert.match((await answering('14 torch')).message, /python lacks torch$/)
+      const { message, remedy } = await answering('13')
+      assert.match(message, /is only Python 3\.13$/)
+      assert.match(remedy, /^install Python 3\.14 or later/)
     } finally {
       rmSync(folder, { recursive: true })
     }

@@ -1,7 +1,7 @@
 """A training step of skein's GPT or Llama in PyTorch, for comparison in `skein bench engine --against torch`.
 
 The models are the same as in src/training/model/gpt.ts and llama.ts, parameter for parameter. The step is the fastest plain
-PyTorch we know: fused attention, fused AdamW, float32 throughout. Needs only torch 2.0 or later, 2.5 for the Llama.
+PyTorch we know: fused attention, fused AdamW, float32 throughout. Needs only torch.
 
 Requests and answers are lines of JSON. The program starts with
   {"ready": true, "torch": "2.6.0", "device": "AMD EPYC", "blas": "OpenBLAS", "parameters": 5904384}

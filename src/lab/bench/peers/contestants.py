@@ -343,7 +343,7 @@ def look() -> None:
         codec.extract(codec.compress(torch.arange(4.0), None))
         found = hivemind.__version__
     except Exception as error:  # noqa: BLE001 - it uses functions that newer versions of PyTorch have removed
-        reason = f"it fails ({error}); pip install torch==2.9.1 hivemind==1.1.12 numpy==2.2.6 gives one that works"
+        reason = f"it fails ({error}); it works with Python 3.13, torch==2.9.1, hivemind==1.1.12 and numpy==2.2.6"
     print(json.dumps({"ready": True, "torch": torch.__version__, "hivemind": found, "reason": reason}), flush=True)
 
 

@@ -20,7 +20,7 @@ export const torchCommand = (python: string, args: readonly string[]): Command =
     MALLOC_TRIM_THRESHOLD_: String(2 ** 34),
   },
   remedy:
-    'run python3 -m venv torch && torch/bin/pip install torch==2.9.1 hivemind==1.1.12 numpy==2.2.6, and add --python torch/bin/python; or measure only skein with --only skein',
+    'run python3.13 -m venv torch && torch/bin/pip install torch==2.9.1 hivemind==1.1.12 numpy==2.2.6, and add --python torch/bin/python; or measure only skein with --only skein',
 })
 
 /**

@@ -20,13 +20,13 @@ fail() {
 folder=$1
 name=@tensorflow/tfjs-node
 # The other dependencies of the package are needed only from Python.
-library='--no-deps tensorflow==2.22.0'
+library='--no-deps tensorflow==2.22.1'
 if [ "$(uname -m)" = x86_64 ]; then
   if nvidia-smi -L >/dev/null 2>&1; then
     name=@tensorflow/tfjs-node-gpu
-    library='tensorflow[and-cuda]==2.22.0'
+    library='tensorflow[and-cuda]==2.22.1'
   else
-    library='--no-deps tensorflow-cpu==2.22.0'
+    library='--no-deps tensorflow-cpu==2.22.1'
   fi
 fi
 

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path'
 import { userCache } from '../../../base/node/user-cache.js'
 
 /** The minor version, as in python/pyproject.toml. */
-export const LEAST_PYTHON = 10
+export const LEAST_PYTHON = 14
 
 export const systemPython = process.platform === 'win32' ? 'python' : 'python3'
 

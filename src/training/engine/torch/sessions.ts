@@ -250,7 +250,7 @@ class DeviceVector implements WritableHandle {
     const file = openSync(this.#file, constants.O_WRONLY | constants.O_CREAT)
     try {
       const bytes = bytesUnder(values)
-      for (let done = 0; done < bytes.length; )
+      for (let done = 0; done < bytes.length;)
         done += writeSync(file, bytes, done, bytes.length - done, at * FLOAT + done)
     } finally {
       closeSync(file)

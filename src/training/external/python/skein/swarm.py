@@ -3,12 +3,11 @@
 from contextlib import ExitStack
 from pathlib import Path
 from types import TracebackType
-from typing import Any, SupportsFloat
+from typing import Any, Self, SupportsFloat
 
 from torch import Tensor, nn
 from torch.optim import Optimizer
 from torch.optim.optimizer import register_optimizer_step_pre_hook
-from typing_extensions import Self
 
 from skein.checkpoint import save
 from skein.link import Message, from_first_rank, is_under_skein

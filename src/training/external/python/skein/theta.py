@@ -67,8 +67,7 @@ def assign(one: Any, whole: Tensor) -> None:
         return
     from torch.distributed.tensor import distribute_tensor
 
-    unsent: Message = {"src_data_rank": None} if torch.__version__ >= "2.7" else {}
-    one.to_local().copy_(distribute_tensor(whole, one.device_mesh, one.placements, **unsent).to_local())
+    one.to_local().copy_(distribute_tensor(whole, one.device_mesh, one.placements, src_data_rank=None).to_local())
 
 
 def room_for(sharded: Any) -> Tensor:

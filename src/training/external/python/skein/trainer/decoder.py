@@ -132,9 +132,7 @@ class Decoder(LanguageModel):
         x = x.float()
         if offset is not None:
             return F.layer_norm(x, gain.shape, gain, offset, self.epsilon)
-        if hasattr(F, "rms_norm"):  # Since PyTorch 2.4.
-            return F.rms_norm(x, list(gain.shape), gain, self.epsilon)
-        return x * torch.rsqrt(x.square().mean(-1, keepdim=True) + self.epsilon) * gain
+        return F.rms_norm(x, list(gain.shape), gain, self.epsilon)
 
     def read_packed(self, batch: PackedBatch) -> Iterator[tuple[Tensor, Tensor]]:
         ids, positions = upload(torch.stack([batch.ids, batch.positions]), self.device)

@@ -59,8 +59,7 @@ def open_device(needs_gpu: bool) -> torch.device:
 def has_bf16(device: torch.device) -> bool:
     """NVIDIA's GPUs compute in bfloat16 since Ampere, Apple's since macOS 14, and AMD's since CDNA and RDNA 3."""
     if device.type == "mps":
-        # It was added to Metal's operators gradually, so older versions of PyTorch keep float32.
-        return bool(torch.__version__ >= "2.6") and torch.backends.mps.is_macos_or_newer(14, 0)
+        return torch.backends.mps.is_macos_or_newer(14, 0)
     if device.type != "cuda":
         return False
     if torch.version.hip is not None:
