@@ -92,6 +92,6 @@ function specialTokenIn(
 /** A pattern that matches the tokenizer's special tokens; null if it has none. */
 const specialTokensOf = memoized((tokenizer: Tokenizer): RegExp | null => {
   const texts = addedTokensOf(tokenizer).flatMap(({ content, special }) => (special ? [content] : []))
-  const pattern = texts.map((text) => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')).join('|')
+  const pattern = texts.map(RegExp.escape).join('|')
   return pattern === '' ? null : new RegExp(pattern)
 })

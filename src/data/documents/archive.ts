@@ -71,9 +71,7 @@ export class Archive {
   }
 
   async read(name: string): Promise<Buffer> {
-    const pieces: Buffer[] = []
-    for await (const piece of this.#unpacked(name)) pieces.push(piece)
-    return Buffer.concat(pieces)
+    return Buffer.concat(await Array.fromAsync(this.#unpacked(name)))
   }
 
   /** An entry as a file that is not kept in memory. Reading on continues to unpack it, and going back begins again. */

@@ -119,9 +119,7 @@ export function markedTokens(text: Uint8Array, tokenizer: Tokenizer): TokenArray
 
 /** Collects tokens in shared memory, so that threads need no copy. */
 export async function inMemory(tokens: AsyncIterable<TokenArray>): Promise<TokenArray> {
-  const pieces: TokenArray[] = []
-  for await (const piece of tokens) pieces.push(piece)
-  return joined(pieces)
+  return joined(await Array.fromAsync(tokens))
 }
 
 interface Document extends Range {

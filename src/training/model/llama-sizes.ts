@@ -89,9 +89,7 @@ export function entriesOf(config: LlamaConfig): Entry[] {
 
 /** Linear layers are stored as [in, out]. Weight decay applies only to matrices. */
 export function llamaNames(config: LlamaConfig): Names {
-  const partsOf = new Map<string, Entry[]>()
-  for (const one of entriesOf(config))
-    partsOf.set(one.parameter, [...(partsOf.get(one.parameter) ?? []), one])
+  const partsOf = Map.groupBy(entriesOf(config), ({ parameter }) => parameter)
   const shapeOf = ({ shape, isLinear }: Entry) => (isLinear ? shape.toReversed() : shape)
   const columnsOf = (entry: Entry) => shapeOf(entry).at(-1)!
   const layout = layOut(

@@ -45,11 +45,9 @@ const datasetRank = ({ home, revokedAlone }: SiteMember): number =>
 
 /** All sites of the run, including absent ones. Machines whose certificates were revoked are left out. */
 export const sitesIn = memoized(({ members, revoked }: LedgerState): readonly Site[] => {
-  const bySite = new Map<PeerId, SiteMember[]>()
   const counts = (member: Member): member is SiteMember =>
     member.home !== undefined && !(member.id in revoked)
-  for (const member of memberList(members).filter(counts))
-    bySite.set(siteOf(member), [...(bySite.get(siteOf(member)) ?? []), member])
+  const bySite = Map.groupBy(memberList(members).filter(counts), siteOf)
   return [...bySite].map(([id, all]) => {
     const { home } = all.reduce((a, b) => (datasetRank(b) > datasetRank(a) ? b : a))
     const current = all.filter((one) => one.home.text.revision === home.text.revision)
