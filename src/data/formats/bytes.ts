@@ -57,8 +57,10 @@ async function* piecesOf({ bytes, read }: DataFile): ByteStream {
 
 async function* gunzipped(name: string, bytes: ByteStream, chunkSize: number): ByteStream {
   const packed = Readable.from(bytes, { objectMode: false })
+  // Input that is taken in advance may be a download that nobody needs.
+  const options = { chunkSize, writableHighWaterMark: 1 }
   // The error surfaces where the result is read; the callback keeps it from being thrown a second time.
-  const unpacked = pipeline(packed, createGunzip({ chunkSize }), () => {})
+  const unpacked = pipeline(packed, createGunzip(options), () => {})
   try {
     yield* unpacked
   } catch (error) {
