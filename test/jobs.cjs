@@ -26,7 +26,7 @@ const jobs = {
     checks:
       '`npm test`, ruff and mypy, stored runs, simulations, whole peers, real text and the installed package',
     minutes: 11,
-    installs: ['tools', 'transformers', 'archive'],
+    installs: ['tools', 'browsers', 'transformers', 'archive'],
     guards: [''],
     lanes: [
       [
