@@ -39,6 +39,8 @@ describe('A member that has missed the end of its run', function () {
     carol = enter('carol', 'worker')
     await wren.shows(/steps? of carol/)
     carol.process.kill('SIGSTOP')
+    // The time limit would wait in the socket of a member, which might then end by itself.
+    await wren.shows(/carol +left \(silent/)
     // A replica that comes with a time limit sets it for the whole run.
     const dave = place.start('peer', 'solo', ...nano, ...withDave, ...ending, '--ticket', ticket, ...local)
     for (const { ended } of [dave, wren, bob]) {
