@@ -29,10 +29,15 @@ install_browsers() { debian chromium firefox-esr; }
 # For torch.compile.
 install_compiler() { debian g++; }
 install_slurm() { debian slurmctld slurmd slurm-client; }
-install_wine() { debian wine wine64; }
 install_llama() { conda llama.cpp 'llama.cpp=9222=cpu*'; }
 install_ollama() { conda ollama 'ollama=0.24=cpu*'; }
 install_archive() { npm pack --loglevel error --pack-destination "$scratch"; }
+
+install_wine() { # from Debian 13, as Node does not start under that of Debian 12
+  debian mmdebstrap
+  mkdir -p "$programs"
+  once wine trixie mmdebstrap --quiet --variant=essential --include=wine64 trixie "$programs/wine"
+}
 
 install_vulkan() { # a driver for the CPU that is recent enough for WebGPU
   debian libvulkan1
@@ -65,6 +70,7 @@ use() { # use NAME: tells the tests where an installation is
   case $1 in
     torch) export SKEIN_PYTHON=$programs/torch/bin/python ;;
     transformers) export SKEIN_REFERENCE_VENV=$programs/transformers ;;
+    wine) export SKEIN_WINE=$programs/wine ;;
     llama) export SKEIN_LLAMA_CPP=$programs/llama.cpp ;;
     ollama) export SKEIN_OLLAMA=$programs/ollama ;;
     tensorflow) export SKEIN_TENSORFLOW=$programs/tensorflow ;;
