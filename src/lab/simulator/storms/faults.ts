@@ -1,6 +1,7 @@
 // Fault injection for storms. Every fault returns a function that undoes it, or null if it is
 // not possible at the moment.
 
+import type { Dice } from '../../../base/dice.js'
 import type { PeerId } from '../../../base/ids.js'
 import { keysOf } from '../../../base/records.js'
 import { isMajority } from '../../../protocol/core/ledger/configuration.js'
@@ -11,7 +12,6 @@ import { quietNetwork } from '../network.js'
 import type { SimulatedPeer } from '../peer.js'
 import type { SimulatedSwarm } from '../swarm.js'
 import type { TrainerFault } from '../trainer.js'
-import type { Dice } from './dice.js'
 
 /** The state that faults act on. */
 export interface StormState {

@@ -1,6 +1,7 @@
 // Messages of a lying peer: well-formed but false ones that pretend to come from a leader,
 // a voter or another worker.
 
+import type { Dice } from '../../../base/dice.js'
 import { assignmentId, type Hash, hash, type PeerId } from '../../../base/ids.js'
 import { sha256 } from '../../../base/node/sha256.js'
 import type { Assignment } from '../../../protocol/core/ledger/entries.js'
@@ -12,7 +13,6 @@ import { fragmentAt } from '../../../protocol/vectors/fragments.js'
 import { norm as normOf } from '../../../protocol/vectors/vector.js'
 import { manifestOf as sealed } from '../../../protocol/wire/chunks.js'
 import type { SimulatedSwarm } from '../swarm.js'
-import type { Dice } from './dice.js'
 
 /** The information used to make up lies. */
 interface Knowledge {

@@ -1,13 +1,13 @@
 // Everything about a storm that its seed determines in advance: the peers, the network, the settings of the
 // run, and the number of faults.
 
+import { Dice } from '../../../base/dice.js'
 import { outerOptimizerNames } from '../../../protocol/outer/optimizer.js'
 import { allows } from '../../../protocol/swarmfile/combinations.js'
 import { type OuterConfig, type RunConfig, runSchema } from '../../../protocol/swarmfile/run-schema.js'
 import type { NetworkModel } from '../network.js'
 import type { Device } from '../peer.js'
 import { toySite } from '../toy-trainer.js'
-import { Dice } from './dice.js'
 
 export interface Scenario {
   readonly seed: number

@@ -1,6 +1,7 @@
 // A storm simulates a whole swarm under faults, all determined by one seed. Invariants are checked after
 // every event, and once the faults stop, the run must finish.
 
+import { Dice } from '../../../base/dice.js'
 import { maxRefusals } from '../../../protocol/core/leading/membership/revoking.js'
 import { isMajority } from '../../../protocol/core/ledger/configuration.js'
 import { minRoundsBetweenTrials, trialShare } from '../../../protocol/core/sites/progress.js'
@@ -12,7 +13,6 @@ import { SimulatedSwarm } from '../swarm.js'
 import { toyFigures } from '../toy-trainer.js'
 import type { TrainerFault } from '../trainer.js'
 import { Counter, type Coverage } from './coverage.js'
-import { Dice } from './dice.js'
 import { faultKinds, inject, isPlainWorker, type StormState, slowdownFault, split } from './faults.js'
 import { lie } from './lies.js'
 import { ProgressInvariant } from './progress.js'

@@ -2,6 +2,7 @@
 //
 // Signatures, expiry and scope do not depend on a swarm's state, so these tickets are all genuine.
 
+import type { Dice } from '../../../base/dice.js'
 import { type PeerId, peerId } from '../../../base/ids.js'
 import { TicketChecks } from '../../../peer/runtime/ticket-checks.js'
 import type { InvitationUsed } from '../../../protocol/core/ledger/entries.js'
@@ -13,7 +14,6 @@ import type { SimulatedPeer } from '../peer.js'
 import { Processes } from '../processes.js'
 import type { SimulatedSwarm } from '../swarm.js'
 import type { Counter } from './coverage.js'
-import type { Dice } from './dice.js'
 
 export const verdictKinds: readonly TicketVerdict[] = ['confirmed', 'unconfirmed', 'used-up', 'revoked']
 

@@ -1,5 +1,5 @@
 // Reproducible random numbers: every draw depends only on the seed and the number of earlier draws.
-import { uniform } from '../../../base/random.js'
+import { uniform } from './random.js'
 
 export class Dice {
   #draws = 0
