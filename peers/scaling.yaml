@@ -37,6 +37,7 @@ sweep:
         devices.count: 1
         run.data.shards: 1
         run.inner.batch: 32
+        devices.batch: 32
         run.validation.batches: 32
         run.outer.method: sgd
         run.outer.learningRate: 1
@@ -47,6 +48,7 @@ sweep:
         run.data.shards: 2
         run.outer.bufferSize: 2
         run.inner.batch: 16
+        devices.batch: 16
         run.validation.batches: 64
         run.inner.learningRate: 0.02
         run.outer.momentum: 0.35

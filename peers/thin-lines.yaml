@@ -26,6 +26,7 @@ sweep:
         devices.count: 1
         run.startPeers: 1
         run.inner.batch: 64
+        devices.batch: 64
         run.compression.codec: fp32
         run.validation.batches: 6
         run.stop.steps: 2400

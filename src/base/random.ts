@@ -14,6 +14,7 @@ export const stream = {
   promptDropout: 10,
   validation: 11,
   sections: 12,
+  swarms: 13,
 } as const
 
 /** Two unrelated starting values, for the two words of a 64-bit hash. */

@@ -19,3 +19,9 @@ export function filterKeys<Key extends string, Value>(
   if (keysOf(record).every((key) => keep(key))) return record
   return Object.fromEntries(entriesOf(record).filter(([key]) => keep(key))) as Record<Key, Value>
 }
+
+export const mapValues = <Key extends string, Value, Result>(
+  record: ByKey<Key, Value>,
+  change: (value: Value) => Result,
+): Record<Key, Result> =>
+  Object.fromEntries(entriesOf(record).map(([key, value]) => [key, change(value)])) as Record<Key, Result>

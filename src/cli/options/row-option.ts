@@ -19,6 +19,7 @@ import {
   rowName,
   type Setting,
   settingsOf,
+  withTimedBatches,
 } from '../../protocol/swarmfile/sweep.js'
 import { commandLine } from '../command-line.js'
 import type { FromOption } from './from-option.js'
@@ -90,7 +91,7 @@ function sweepIn(
   document.refuseIfAny(
     error?.issues.flatMap((issue) => problemsOf({ ...issue, path: ['sweep', ...issue.path] })) ?? [],
   )
-  const sweep = sweepSchema.parse(written)
+  const sweep = withTimedBatches(sweepSchema.parse(written), document.value)
   if (Object.keys(sweep.vary).length === 0)
     throw new UserError('usage', `--row: ${file} has no sweep with rows`, 'leave --row out')
   return { name: String(name), sweep }

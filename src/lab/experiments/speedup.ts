@@ -6,8 +6,10 @@ import type { Stat } from './statistics.js'
 
 export interface Speedup {
   readonly times: number
-  /** Even its shortest run reaches the loss, so it may be sooner still. */
+  /** The loss lies beyond those of the runs, so the speedup may be higher. */
   readonly isAtLeast: boolean
+  /** The same if it may be lower. */
+  readonly isAtMost?: true
 }
 
 interface Ended {
@@ -18,7 +20,7 @@ interface Ended {
 
 /**
  * For each row to compare with, by its name; null if no run reaches that loss. Empty unless the row is the longest of
- * several that differ only on the axis.
+ * those that differ only on the axis. If it is the only one, its loss is looked up among the other row's runs instead.
  */
 export function speedupOf(
   row: Ended,
@@ -26,12 +28,15 @@ export function speedupOf(
   { axis, than }: NonNullable<SweepConfig['sooner']>,
 ): Readonly<Record<string, Speedup | null>> {
   const { [axis]: _, ...others } = row.settings
-  const ends = endsOf(rows.filter(({ settings }) => hasAll(settings, others)))
-  if (ends.length < 2 || ends.at(-1)?.seconds !== row.seconds?.mean) return {}
+  const endsWith = (values: Setting) => endsOf(rows.filter(({ settings }) => hasAll(settings, values)))
+  const ends = endsWith(others)
+  if (ends.length === 0 || ends.at(-1)?.seconds !== row.seconds?.mean) return {}
   return Object.fromEntries(
     Object.entries(than).flatMap(([name, values]) => {
-      const target = endsOf(rows.filter(({ settings }) => hasAll(settings, { ...others, ...values }))).at(-1)
-      return target === undefined || hasAll(row.settings, values) ? [] : [[name, against(ends, target)]]
+      const theirs = endsWith({ ...others, ...values })
+      if (theirs.length === 0 || hasAll(row.settings, values)) return []
+      if (ends.length > 1) return [[name, against(ends, theirs[theirs.length - 1])]]
+      return theirs.length > 1 ? [[name, among(theirs, ends[0])]] : []
     }),
   )
 }
@@ -58,4 +63,11 @@ function against(ends: readonly End[], target: End): Speedup | null {
     times: target.seconds / (short.seconds * (long.seconds / short.seconds) ** share),
     isAtLeast: false,
   }
+}
+
+/** The speedup of a run over other runs of several lengths. */
+function among(theirs: readonly End[], own: End): Speedup {
+  const inverse = against(theirs, own)
+  if (inverse === null) return { times: theirs[theirs.length - 1].seconds / own.seconds, isAtLeast: true }
+  return { times: 1 / inverse.times, isAtLeast: false, ...(inverse.isAtLeast && { isAtMost: true }) }
 }

@@ -68,7 +68,7 @@ export function legend(rows: readonly Row[]): string {
       : []),
     ...(soonerNames(rows).length > 0
       ? [
-          '"speedup over" is the factor by which a run can be shortened and still reach the final loss of that row, interpolated between the shortened runs',
+          '"speedup over" is the factor by which a run can be shortened and still reach the final loss of that row, or by which that row has to be lengthened, interpolated between runs of several lengths',
         ]
       : []),
     '"staleness" is the number of versions that a contribution missed; every contribution creates a version, even within a synchronous round',
@@ -135,7 +135,8 @@ const soonerNames = (rows: readonly Row[]): string[] => [
 
 function soonerText(sooner: Speedup | null | undefined): string {
   if (sooner === undefined) return ''
-  return sooner === null ? 'never' : `${sooner.isAtLeast ? 'at least ' : ''}${sooner.times.toFixed(1)}x`
+  if (sooner === null) return 'never'
+  return `${sooner.isAtLeast ? 'at least ' : sooner.isAtMost ? 'at most ' : ''}${sooner.times.toFixed(1)}x`
 }
 
 const againstBaseline: readonly Column<Row>[] = [

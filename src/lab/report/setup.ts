@@ -142,8 +142,8 @@ const linkWords = ({ links }: SwarmFile): string =>
   links.length === 0
     ? 'unlimited'
     : links
-        .map(({ between, within, bytesPerSecond, latencyMs }) => {
+        .map(({ between, within, perCluster, bytesPerSecond, latencyMs }) => {
           const ends = within === undefined ? `between ${[between].flat().join(' and ')}` : `within ${within}`
-          return `${ends} ${bytes(bytesPerSecond)}/s, ${latencyMs} ms`
+          return `${perCluster ? 'for each cluster' : ends} ${bytes(bytesPerSecond)}/s, ${latencyMs} ms`
         })
         .join('; ')

@@ -83,11 +83,13 @@ export class LinkQueues {
 }
 
 /**
- * The lines that a transfer shares with others. Two clusters share one line in each direction; inside a
- * cluster each peer has its own uplink and downlink.
+ * The lines that a transfer shares with others. Two clusters share one line in each direction, unless each
+ * has its own; inside a cluster each peer has its own uplink and downlink.
  */
 function linesOf(link: LinkConfig | null, from: LinkEnd, to: LinkEnd): readonly string[] {
   if (link === null) return [`${from.name} to ${to.name}`]
   if (link.within !== undefined) return [`${from.name} up`, `${to.name} down`]
-  return [`${from.cluster} to ${to.cluster}`]
+  return link.perCluster
+    ? [`out of ${from.cluster}`, `into ${to.cluster}`]
+    : [`${from.cluster} to ${to.cluster}`]
 }

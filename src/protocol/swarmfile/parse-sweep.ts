@@ -19,6 +19,7 @@ import {
   settingsOf,
   type Values,
   warmStartValues,
+  withTimedBatches,
 } from './sweep.js'
 
 /**
@@ -79,7 +80,7 @@ function readSweep(value: Values, written: Values, extraChecks: Checks): Read {
     const issues = parsed.error.issues.map((issue) => ({ ...issue, path: ['sweep', ...issue.path] }))
     return { file, config: sweepSchema.parse({}), problems: issues.flatMap(problemsOf) }
   }
-  const config = parsed.data
+  const config = withTimedBatches(parsed.data, file)
   const own = sweepProblems(config, axesOf(written))
   return { file, config, problems: own.length > 0 ? own : problemsOfAll(file, config, extraChecks) }
 }

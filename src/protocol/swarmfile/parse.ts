@@ -4,6 +4,7 @@ import { withRecipe } from '../recipe/optimizer.js'
 import { crossChecks } from './checks/cross-checks.js'
 import { withCountedPeers } from './devices.js'
 import { SwarmDocument } from './document.js'
+import { withDrawnSwarm } from './drawn-swarm.js'
 import { type Problem, problemsOf } from './issues.js'
 import { withRecipeDefaults } from './recipe-defaults.js'
 import { type SwarmFile, swarmFileSchema } from './schema.js'
@@ -38,7 +39,7 @@ export function checked(written: unknown): {
   readonly swarm: SwarmFile | null
   readonly problems: readonly Problem[]
 } {
-  const value = withRecipeDefaults(group(withCountedPeers(written)))
+  const value = withRecipeDefaults(group(withCountedPeers(withDrawnSwarm(written))))
   const parsed = swarmFileSchema.safeParse(value, { reportInput: true })
   const own = parsed.success ? [] : parsed.error.issues.flatMap(problemsOf)
   const problems = [...own, ...crossChecks(value)]

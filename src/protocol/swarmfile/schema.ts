@@ -33,6 +33,12 @@ const linkSchema = z.strictObject({
   within: name
     .optional()
     .describe('Instead of `between`: a cluster in which every peer has its own connection like this.'),
+  perCluster: z
+    .boolean()
+    .optional()
+    .describe(
+      'With `between: all`: each cluster has one line like this for all its traffic with the others, as behind a router. Off by default.',
+    ),
   bytesPerSecond: z
     .number()
     .min(1)
@@ -66,6 +72,22 @@ export const devicesSchema = z.strictObject({
     .optional()
     .describe(
       'Seconds per local step with AdamW; the additional time of Muon is estimated and added. A list with one value per peer, repeated if there are more peers, or a log-normal distribution, drawn with `run.seed`. By default 1 in virtual time, and otherwise whatever this machine takes.',
+    ),
+  batch: count
+    .optional()
+    .describe(
+      "The batch size that `secondsPerStep` is for; steps with another take more or less time. By default the run's own, or the file's if a sweep changes `run.inner.batch` without giving speeds for it.",
+    ),
+  draw: z
+    .strictObject({
+      seed: z.number().int().nonnegative().describe('The same seed gives the same swarm.'),
+      bytesPerSecond: z
+        .tuple([z.number().min(1), z.number().min(1)])
+        .describe("The slowest and the fastest line that the swarm's clusters may get."),
+    })
+    .optional()
+    .describe(
+      'Draws the `peers`, `clusters` and `links`, in place of those in the file: 2 to 12 machines in up to as many clusters, of which the slowest take four times `secondsPerStep`. Off by default.',
     ),
   count: count
     .max(10_000)
@@ -240,7 +262,7 @@ export const sweepSchema = z.strictObject({
     })
     .optional()
     .describe(
-      "Adds speedup columns: the factor by which a row's run can be shortened and still reach the final loss of another row.",
+      "Adds speedup columns: the factor by which a row's run can be shortened and still reach the final loss of another row. For a row with only one length, it is how much longer that other row needs for the same loss.",
     ),
   quick: changesSchema
     .default({})

@@ -1,7 +1,10 @@
 // Expands a sweep: each combination of values of its axes is a setting, and each setting is a set
 // of changes to the file.
+import { mapValues } from '../../base/records.js'
+import { defaults } from './checks/run-checks.js'
 import type { SwarmFile, SweepConfig } from './schema.js'
 import type { Path } from './schema-keys.js'
+import { group } from './unvalidated.js'
 
 /** The chosen value of each axis, by name. */
 export type Setting = Readonly<Record<string, string>>
@@ -78,6 +81,16 @@ export function settingsOf({ vary, except }: Pick<SweepConfig, 'vary' | 'except'
       Object.entries(one).every(([axis, values]) => [values].flat().includes(setting[axis])),
     )
   return all.filter((setting) => !isExcluded(setting))
+}
+
+/** Makes steps follow the batch size of a value that gives no speeds for it. A larger batch would otherwise be free. */
+export function withTimedBatches(config: SweepConfig, { run, devices }: Values): SweepConfig {
+  const batch = group(devices).batch ?? group(group(run).inner).batch ?? defaults.inner.batch
+  const timed = (values: Values): Values =>
+    'run.inner.batch' in values && !Object.keys(values).some((key) => overlap(key, 'devices.secondsPerStep'))
+      ? { 'devices.batch': batch, ...values }
+      : values
+  return { ...config, vary: mapValues(config.vary, (axis) => mapValues(axis, timed)) }
 }
 
 /** The changes that a setting makes, key by key; later axes take precedence. */

@@ -204,6 +204,11 @@ describe('A swarm file', () => {
       /links\.0\.between joins a to itself; for links inside a cluster, write within: a/,
     ],
     [
+      'a line for each cluster that names two',
+      'links: [{ between: [a, b], perCluster: true, bytesPerSecond: 9 }]',
+      /links\.0\.perCluster needs `between: all`/,
+    ],
+    [
       'a link with only one cluster',
       'links: [{ between: [a], bytesPerSecond: 9 }]',
       /links\.0\.between must be a list of at least 2 entries or all, not \["a"\]/,

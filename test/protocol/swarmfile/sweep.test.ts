@@ -3,8 +3,10 @@
 import assert from 'node:assert/strict'
 import { UserError } from '../../../src/base/user-error.js'
 import { unattendedChecks } from '../../../src/protocol/swarmfile/checks/unattended-checks.js'
+import { secondsPerStep } from '../../../src/protocol/swarmfile/devices.js'
 import { SwarmDocument } from '../../../src/protocol/swarmfile/document.js'
 import { parseSweep } from '../../../src/protocol/swarmfile/parse-sweep.js'
+import { examplesOf } from '../../../src/protocol/swarmfile/sweep.js'
 import { problemsWith, small } from './swarm-files.js'
 
 const sweep = `${small}run: { localSteps: 20 }
@@ -75,6 +77,28 @@ describe('A sweep', () => {
   it('produces the file with some keys changed and without the sweep', () => {
     const { peers, run, ...rest } = parsed().configure({ 'run.localSteps': 7, 'run.seed': 5 }).swarm
     assert.deepEqual([run.localSteps, run.seed, peers.length, 'sweep' in rest], [7, 5, 2, false])
+  })
+
+  it('times the steps of a row by its batch size, unless the row says how long they take', () => {
+    const text = `${small}run: { inner: { batch: 16 } }
+devices: { secondsPerStep: [2] }
+sweep:
+  vary:
+    batch:
+      same: {}
+      half: { run.inner.batch: 8 }
+      fourfold: { run.inner.batch: 64 }
+      timed: { run.inner.batch: 64, devices.secondsPerStep: [3] }
+      parallel: { run.inner.batch: 64, devices.batch: 64 }
+`
+    const { settings, changes, configure } = parsed(text)
+    const [same, half, fourfold, ...given] = settings.map((setting) => {
+      const { swarm } = configure(examplesOf(changes(setting))[0])
+      return secondsPerStep(swarm, swarm.peers[0])
+    })
+    assert.deepEqual([same, ...given], [2, 3, 2])
+    // A part of each step is the same for any batch.
+    assert.ok(half > 1 && half < 1.2 && fourfold > 7 && fourfold < 8, `${half} and ${fourfold}`)
   })
 
   it('applies its quick changes, uses one seed and tunes nothing with --quick', () => {

@@ -36,9 +36,11 @@ function links(file: Unvalidated): Iterable<Problem> {
   const known = names(file.clusters).filter(isText)
   const seen = new Map<string, number>()
   return list(file.links).flatMap((link, at) => {
-    const { between, within } = group(link)
+    const { between, within, perCluster } = group(link)
     if ((between === undefined) === (within === undefined))
       return about(`links.${at}`, 'needs either `between` (two clusters) or `within` (one cluster)')
+    if (perCluster === true && between !== 'all')
+      return about(`links.${at}.perCluster`, 'needs `between: all`')
     const key = `links.${at}.${within === undefined ? 'between' : 'within'}`
     const ends = within === undefined ? list(between) : [within, within]
     if (ends.length !== 2 || !ends.every(isText)) return []
