@@ -46,9 +46,12 @@ export class DecodedRows {
       do if (!(this.#definitions[level++] < this.defined)) value++
       while (this.#repetitions[level] > 0)
     this.#next = { row, level, value }
+    const taken = this.#values.slice(first.value, value)
+    // Many files are open at once, and each would hold a whole page.
+    this.#values.fill(undefined, first.value, value)
     return {
       skipped: first.row,
-      data: [this.#values.slice(first.value, value)],
+      data: [taken],
       definitionLevels: this.#definitions.subarray(first.level, level),
       repetitionLevels: this.#repetitions.subarray(first.level, level),
     }
