@@ -87,7 +87,7 @@ export const devicesSchema = z.strictObject({
     })
     .optional()
     .describe(
-      'Draws the `peers`, `clusters` and `links`, in place of those in the file: 2 to 12 machines in up to as many clusters, of which the slowest take four times `secondsPerStep`. Off by default.',
+      'Draws the `peers`, `clusters` and `links`, in place of those in the file: 2 to 12 machines in up to as many clusters, which take up to four times `secondsPerStep`. Off by default.',
     ),
   count: count
     .max(10_000)
