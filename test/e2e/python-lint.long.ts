@@ -28,7 +28,7 @@ implicit_reexport = true
 
 # These have no types, or are installed only for the suite or benchmark that needs them.
 [[tool.mypy.overrides]]
-module = ["accelerate.*", "datasets", "hivemind.*", "lm_eval.*", "math_verify", "pyarrow.*", "scipy.*", "sklearn.*", "xllamacpp"]
+module = ["accelerate.*", "datasets", "lm_eval.*", "math_verify", "pyarrow.*", "scipy.*", "sklearn.*", "torchft.*", "xllamacpp"]
 ignore_missing_imports = true
 `
 

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { exitCodes, UserError } from '../../base/user-error.js'
 import { churnTiming } from '../../lab/bench/peers/churn.js'
-import { contestantSettings, describeSettings } from '../../lab/bench/peers/contestants.js'
+import { describeSettings, settingsName, settingsOf } from '../../lab/bench/peers/contestants.js'
 import { defaultTiming } from '../../lab/bench/peers/measures.js'
 import {
   type ContestantName,
@@ -19,6 +19,7 @@ import {
   type PeersResult,
   peersResultSchema,
 } from '../../lab/bench/peers/peers-row.js'
+import { INSTALL_RIVALS } from '../../lab/bench/peers/torch-program.js'
 import type { PeersWatcher } from '../../lab/bench/peers/turns.js'
 import { usualMode, writeFileAtomically } from '../../peer/store/atomic.js'
 import { writeOutputFile } from '../../peer/store/output.js'
@@ -56,19 +57,19 @@ interface BenchPeersOptions extends OutputOptions {
 export function addBenchPeers(bench: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   bench
     .command('peers')
-    .summary('compares skein with PyTorch, hivemind and DiLoCo on the same job')
+    .summary("compares skein with torchft's DiLoCo on the same job")
     .description(
-      "Trains a small Llama to a given validation loss, on eight workers of different speeds in two clusters: with skein, PyTorch's DistributedDataParallel, hivemind and a synchronous DiLoCo, one after another, and with skein on the fastest worker alone. --only can add opendiloco, which is DiLoCo with DDP in each cluster. As root on Linux, each worker has a network namespace, and the clusters share one link. Measures the time, and the bytes on that link. On the slowest link it also measures the time until the next step after killing a worker, and after killing the coordinator, through which the workers found each other. A turn that other programs disturb is repeated. A round takes up to 15 minutes for each link, and 15 more for the kills and the single worker.",
+      "Trains a small Llama to a given validation loss, on eight workers of different speeds in two clusters: with skein, with torchft's DiLoCo, which streams fragments in 8 bits, and with opendiloco, which waits for the whole model in 16 bits, one after another, and with skein on the fastest worker alone. Both rivals average every gradient within a cluster, as DDP does, and are told the speeds at the start. As root on Linux, each worker has a network namespace, and the clusters share one link. Measures the time, and the bytes on that link. On the slowest link it also measures the time until the next step after killing a worker, and after killing the coordinator, through which the workers found each other. A turn that other programs disturb is repeated. A round takes up to 10 minutes for each link, and 10 more for the kills and the single worker.",
     )
     .option(
       '--only <names>',
-      `contestants to measure, from ${contestantNames.join(', ')}; example: --only skein,ddp`,
+      `contestants to measure, from ${contestantNames.join(', ')}; example: --only skein,torchft`,
       listOf(oneOf(contestantNames)),
-      contestantNames.filter((name) => name !== 'opendiloco'),
+      [...contestantNames],
     )
     .option(
       '--lines <names>',
-      `links between the clusters, from unlimited, fast (100 Mbit/s), slow (10 Mbit/s, round trips of 40 ms), thin (2 Mbit/s, 40 ms) and churn (the same, while every ${churnTiming.everyMs / 1000} s a worker is killed, and started again after ${churnTiming.awayMs / 1000} s); example: --lines thin (default: all that can be made here)`,
+      `links between the clusters, from unlimited, fast (100 Mbit/s), slow (10 Mbit/s, round trips of 40 ms), thin (2 Mbit/s, 40 ms), trickle (0.12 Mbit/s, 40 ms) and churn (like thin, while every ${churnTiming.everyMs / 1000} s a worker is killed, and started again after ${churnTiming.awayMs / 1000} s, and every ${churnTiming.tradeMs / 1000} s two workers of each cluster trade their speeds); example: --lines thin (default: all that can be made here)`,
       listOf(oneOf(lineNames)),
     )
     .option('--no-kills', 'does not measure the pause after a kill; example: --no-kills')
@@ -95,7 +96,7 @@ export function addBenchPeers(bench: Command, context: CommandContext, exit: (co
     )
     .option(
       '--python <command>',
-      'command that runs a Python with PyTorch and, to include it, hivemind; example: --python ~/torch/bin/python',
+      'command that runs a Python with PyTorch and torchft; example: --python ~/torch/bin/python',
       parseCommand,
       'python3',
     )
@@ -114,8 +115,8 @@ export function addBenchPeers(bench: Command, context: CommandContext, exit: (co
 Example:
   skein bench peers --python ~/torch/bin/python --corpus tinyshakespeare.txt --rounds 1
 
-To install a suitable Python environment:
-  python3.13 -m venv torch && torch/bin/pip install torch==2.9.1 hivemind==1.1.12 numpy==2.2.6`,
+To install a suitable Python environment, which needs Rust and protoc:
+  ${INSTALL_RIVALS}`,
     )
     .action(async (options: BenchPeersOptions) => exit(await benchContestants(context, options)))
 }
@@ -190,11 +191,12 @@ function requireSameJob(
     throw refuse(`on ${clean(earlier.job)}`, 'give the same --corpus and --stretch, or choose a new file')
   if (earlier.loss !== loss)
     throw refuse(`with a target loss of ${earlier.loss}`, `add --loss ${earlier.loss}, or choose a new file`)
-  for (const name of contestantNames) {
-    const settings = describeSettings(contestantSettings[name], stretch)
-    if ((earlier.settings[name] ?? settings) !== settings)
-      throw refuse(`with other settings for ${name}`, 'choose a new file; --rounds 0 still shows this one')
-  }
+  for (const name of contestantNames)
+    for (const line of lineNames) {
+      const settings = describeSettings(settingsOf(name, line), stretch)
+      if ((earlier.settings[settingsName(name, line)] ?? settings) !== settings)
+        throw refuse(`with other settings for ${name}`, 'choose a new file; --rounds 0 still shows this one')
+    }
 }
 
 function parsePositive(text: string): number {

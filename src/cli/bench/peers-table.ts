@@ -51,7 +51,7 @@ const isDisturbed = ({ load }: PeersRow): boolean => load !== null && load > QUI
 
 /** The table is at most `width` columns wide; the notes below it may be longer. */
 export function peersTable(result: PeersResult, width: number): string[] {
-  const { machine, rows, loss, job, patienceSeconds, settings, leftOut } = result
+  const { machine, rows, loss, job, patienceSeconds, settings } = result
   const columns: readonly Column<Rounds>[] = [
     left('link', ([{ contestant, line }]) => (contestant === 'alone' ? '' : lines[line].title)),
     left('contestant', ([{ contestant }]) => contestant),
@@ -73,10 +73,9 @@ export function peersTable(result: PeersResult, width: number): string[] {
     ...(job === undefined
       ? []
       : [
-          `dataset: ${clean(job)}; the settings were chosen for 8 MB of a dictionary, a loss of 1.9 and the thin link`,
+          `dataset: ${clean(job)}; the settings were chosen for 8 MB of a dictionary, a loss of 1.9, and the thin link unless they name another`,
         ]),
     ...Object.entries(settings).map(([name, description]) => `${name}: ${description}`),
-    ...Object.entries(leftOut).map(([name, reason]) => `${name} is left out: ${clean(reason)}`),
     ...rows.filter((row) => row.failure !== null || isDisturbed(row)).map(rowText),
     ...(rows.some(fellShort) ? ['if a run ends above the loss, raise --loss or --stretch'] : []),
   ]

@@ -35,8 +35,7 @@ const report = (rows: PeersRow[], changes: Partial<PeersResult> = {}): PeersResu
   loss: 1,
   job: 'the built-in stories with 8 workers',
   patienceSeconds: 60,
-  settings: { ddp: 'by torchrun' },
-  leftOut: {},
+  settings: { torchft: 'in 8 bits' },
   rows,
   ...changes,
 })
@@ -50,9 +49,9 @@ describe('skein bench peers', () => {
       row('skein', 1, { seconds: 50 }),
       row('skein', 2, { seconds: 70 }),
       row('skein', 3),
-      row('ddp', 1, { afterCoordinator: null, bytes: null }),
-      row('diloco', 1, { failure: 'exited: no port', seconds: null, bytes: null }),
-      row('ddp', 1, {
+      row('torchft', 1, { afterCoordinator: null, bytes: null }),
+      row('opendiloco', 1, { failure: 'exited: no port', seconds: null, bytes: null }),
+      row('torchft', 1, {
         line: 'slow',
         seconds: 200,
         afterWorker: undefined,
@@ -60,18 +59,17 @@ describe('skein bench peers', () => {
         load: 1,
       }),
     ]
-    const leftOut = { hivemind: 'it fails to load' }
-    const text = peersTable(report(rows, { leftOut }), 120).join('\n')
+    const text = peersTable(report(rows), 120).join('\n')
     assert.match(
       text,
       /^link +contestant +time to a loss of 1 +between clusters +worker killed +coordinator killed$/m,
     )
     assert.match(text, /^no limit +skein +60 s \(50 to 70\) +20\.0 MB +2\.0 s +3\.0 s$/m)
-    assert.match(text, /^no limit +ddp +60 s +2\.0 s +never$/m)
-    assert.match(text, /^10 Mbit\/s, 40 ms +ddp +200 s +20\.0 MB *$/m)
-    assert.match(text, /40 ms: ddp: 200 s, 20\.0 MB, while other programs used 1\.00 cores$/m)
-    assert.match(text, /^ddp: by torchrun\nhivemind is left out: it fails to load$/m)
-    assert.match(text, /^round 1, no limit: diloco was not measured: exited: no port$/m)
+    assert.match(text, /^no limit +torchft +60 s +2\.0 s +never$/m)
+    assert.match(text, /^10 Mbit\/s, 40 ms +torchft +200 s +20\.0 MB *$/m)
+    assert.match(text, /40 ms: torchft: 200 s, 20\.0 MB, while other programs used 1\.00 cores$/m)
+    assert.match(text, /^torchft: in 8 bits$/m)
+    assert.match(text, /^round 1, no limit: opendiloco was not measured: exited: no port$/m)
   })
 
   it('counts a round that ended above the loss as the slowest', () => {
@@ -86,7 +84,7 @@ describe('skein bench peers', () => {
   })
 
   it('adds later rounds to earlier ones', () => {
-    const later = report([row('skein', 1), row('hivemind', 1), row('skein', 1, { line: 'slow' })])
+    const later = report([row('skein', 1), row('torchft', 1), row('skein', 1, { line: 'slow' })])
     const { rows } = peersResultSchema.parse(mergeResults(report([row('skein', 1), row('skein', 2)]), later))
     assert.deepEqual(
       rows.map(({ contestant, round }) => [contestant, round]),
@@ -94,7 +92,7 @@ describe('skein bench peers', () => {
         ['skein', 1],
         ['skein', 2],
         ['skein', 3],
-        ['hivemind', 1],
+        ['torchft', 1],
         ['skein', 1],
       ],
     )
@@ -159,7 +157,7 @@ describe('skein bench peers', () => {
       'an unknown contestant',
       ['--only', 'skein,spark'],
       2,
-      /--only .*Expected one or more of skein, ddp, hivemind, diloco/,
+      /--only .*Expected one or more of skein, torchft, opendiloco/,
     ],
     ['an unknown line', ['--lines', 'modem'], 2, /--lines .*Expected one or more of unlimited, fast, slow/],
     ['no rounds and no earlier ones', ['--rounds', '0'], 2, /nothing to show\n.*--into/],
@@ -193,7 +191,7 @@ describe('skein bench peers', () => {
       'adding rounds to those with other settings',
       ['--loss', '1', '--into', 'peers.json'],
       2,
-      /with other settings for ddp\n.*choose a new file/,
+      /with other settings for torchft\n.*choose a new file/,
     ],
     [
       'adding rounds to a file that is not a report',

@@ -41,7 +41,7 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
   [/^skein up .*--engine torch/, withPython({ append: `${few} ${nano}` })],
   [/^skein bench engine .*--against torch/, withPython({ append: '--size nano --threads 1' })],
   [/pip install /, { needs: "Python's registry" }],
-  [/--python PYTHON/, { needs: 'hivemind or TRL, and up to an hour' }],
+  [/--python PYTHON/, { needs: 'torchft or TRL, and up to an hour' }],
   [/python (test|peers)\//, { needs: 'a clone, and TRL or minutes' }],
   [/^npm run test:suite -- forgetting/, { needs: 'half an hour, and three published models' }],
   [/^npm run test:suite -- vectors/, { needs: 'a quiet machine for a quarter of an hour' }],

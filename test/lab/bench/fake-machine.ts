@@ -17,7 +17,6 @@ if (positionals[1] === 'dies') {
 console.log('a message from some library')
 if (values.join === undefined) say('address', { address: 'here' })
 else if (values.join !== 'here') process.exit(4)
-say('worker', { pid: process.pid })
 say('began')
 say('settled')
 setInterval(() => say('step'), 10)

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict'
 import { Machine, type Message } from '../../../src/lab/bench/peers/machine.js'
 
-/** Like torchrun, it starts a worker in another process group. Both print to the same pipe. */
+/** It starts a worker in another process group. Both print to the same pipe. */
 const launcher = `
 const worker = 'console.log(JSON.stringify({ type: "loading" })); setInterval(() => {}, 1000)'
 require('node:child_process').spawn(process.execPath, ['-e', worker], { detached: true, stdio: 'inherit' })`
 
 if (process.platform === 'linux')
   describe('A machine of the race', () => {
-    it('is killed with a worker that has not reported its process id yet', async () => {
+    it('is killed with a worker that has left its process group', async () => {
       const command = {
         label: 'node',
         file: process.execPath,

@@ -5,12 +5,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { mock } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { churnTiming, withChurn } from '../../../src/lab/bench/peers/churn.js'
+import { churnTiming, speedChanges, withChurn } from '../../../src/lab/bench/peers/churn.js'
 import { Machines } from '../../../src/lab/bench/peers/machines.js'
 import { loopback, runIn } from '../../../src/lab/bench/peers/network.js'
 import { SkeinProgram } from '../../../src/lab/bench/peers/skein-program.js'
 import { torchCommand, torchProgram } from '../../../src/lab/bench/peers/torch-program.js'
 import type { TrainingEvent } from '../../../src/lab/bench/peers/training.js'
+import { readSwarmFile } from '../../../src/peer/options/swarm-source.js'
+import { assignment } from '../../../src/protocol/swarmfile/assignments.js'
+import { paceChanges } from '../../../src/protocol/swarmfile/devices.js'
 
 const fake = fileURLToPath(new URL('./fake-machine.js', import.meta.url))
 
@@ -39,7 +42,7 @@ describe('A contestant in PyTorch', () => {
   }
 
   it('begins once all machines have started, using the address that the first one reports', async () => {
-    const { training, events, reached } = until('ddp', 'began')
+    const { training, events, reached } = until('diloco', 'began')
     await reached
     assert.equal(events.filter(({ type }) => type === 'began').length, 1)
     const validation = events.find((event) => event.type === 'loss')
@@ -49,7 +52,7 @@ describe('A contestant in PyTorch', () => {
   })
 
   it('continues without a machine that was killed', async () => {
-    const { training, events, reached } = until('ddp', 'began')
+    const { training, events, reached } = until('diloco', 'began')
     await reached
     await training.kill('coordinator')
     const before = events.length
@@ -124,5 +127,14 @@ describe('Churn', () => {
     await training.end()
     pass(churnTiming.everyMs)
     assert.deepEqual(log, ['4 leaves', '4 rejoins', '1 leaves', '1 rejoins'])
+  })
+
+  it('lets two machines of each cluster trade their speeds, and trade them back', () => {
+    const changes = speedChanges(readSwarmFile('peers/race.yaml', []))
+    const race = readSwarmFile('peers/race.yaml', [assignment('devices.changes', changes)])
+    const slowdowns = (turn: number) =>
+      race.peers.map((peer) => peer.slowdown * (paceChanges(race, peer)[turn]?.factor ?? 1))
+    assert.deepEqual(slowdowns(0), [1.5, 1.25, 1, 2.5, 1, 2.5, 1.5, 1.25])
+    assert.deepEqual(slowdowns(1), [1, 1.25, 1.5, 2.5, 1, 1.25, 1.5, 2.5])
   })
 })

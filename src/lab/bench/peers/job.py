@@ -1,8 +1,9 @@
-"""What all PyTorch contestants of `skein bench peers` share: model, text, validation and emulated device speeds.
+"""What the rivals of `skein bench peers` share: model, text, validation and emulated device speeds.
 
 peers-bench.ts writes the folder of the job. The model is the one in skein's engine `torch`.
 """
 
+import contextlib
 import json
 import math
 import pathlib
@@ -35,6 +36,7 @@ class Job:
         # Muon's part of that time does not grow with the batch size.
         self.gradient_seconds = steps[worker]
         self.speed = min(steps) / steps[worker]
+        self.changes, self.began = described["paceChanges"][worker], time.time()
         self.context = self.described["sizes"]["context"]
         self.train = self.read("train.i32", torch.int32)
         self.held_out = self.read("held-out.i32", torch.int32).long().view(-1, self.inner["batch"], self.context + 1)
@@ -42,47 +44,43 @@ class Job:
     def read(self, name: str, kind: torch.dtype) -> torch.Tensor:
         return torch.frombuffer(bytearray((self.folder / name).read_bytes()), dtype=kind)
 
-    def batches(self, part: int = 0, parts: int = 1, seed: int = 0, size: int = 0) -> Iterator[torch.Tensor]:
-        """Yields batches forever. An epoch visits each window of the text once, in random order, split among `parts`.
-
-        Each has `size` sequences, or else the job's batch size.
-        """
-        batch = size or self.inner["batch"]
+    def batches(self, size: int, seed: int) -> Iterator[torch.Tensor]:
+        """Yields batches forever. In an epoch, the workers together visit each window of the text once."""
         generator = torch.Generator().manual_seed(seed)
         while True:
             offset = int(torch.randint(self.context, (1,), generator=generator))
             starts = torch.arange(offset, len(self.train) - self.context, self.context)
-            order = starts[torch.randperm(len(starts), generator=generator)][part::parts]
-            for rows in order.split(batch):
-                if len(rows) == batch:
+            order = starts[torch.randperm(len(starts), generator=generator)][self.worker :: self.workers]
+            for rows in order.split(size):
+                if len(rows) == size:
                     yield torch.stack([self.train[row : row + self.context + 1] for row in rows.tolist()]).long()
 
-    def wait_for_others(self) -> float:
-        """Waits until every worker is ready, so that startup time does not count. Returns when that first happened."""
+    def wait_for_others(self) -> None:
+        """Waits until every worker is ready, so that startup time does not count."""
         marks = [self.out / f"ready-{worker}" for worker in range(self.workers)]
         if not marks[self.worker].exists():
             marks[self.worker].touch()
         while not all(mark.exists() for mark in marks):
             time.sleep(0.01)
-        return max(mark.stat().st_mtime for mark in marks)
+        self.began = max(mark.stat().st_mtime for mark in marks)
 
-    def share_of(self, steps: int) -> int:
-        """The steps that this worker takes while the fastest takes `steps`."""
-        return max(1, round(steps * self.speed))
+    def age(self) -> float:
+        """Seconds since all workers were ready for the first time."""
+        return time.time() - self.began
 
     def rows_within(self, batches: float) -> int:
-        """The sequences of a step that this worker finishes when the fastest finishes a step with `batches` batches."""
+        """The sequences that this worker finishes with the fastest one's `batches` batches, at their first speeds."""
         seconds = self.seconds_for(batches * self.inner["batch"]) * self.speed
         return max(1, round((seconds - self.seconds_for(0)) / self.gradient_seconds * self.inner["batch"]))
 
     def seconds_for(self, rows: float) -> float:
-        """The emulated duration of a step with this many sequences."""
+        """The emulated duration of a step with this many sequences, before any speed has changed."""
         return float(self.step_seconds + (rows / self.inner["batch"] - 1) * self.gradient_seconds)
 
-    def validate(self, model: torch.nn.Module, **fields: object) -> None:
+    def validate(self, model: torch.nn.Module) -> None:
         with torch.inference_mode():
             loss = sum(model(batch).item() for batch in self.held_out) / len(self.held_out)
-        say("loss", loss=loss, **fields)
+        say("loss", loss=loss)
 
 
 class Net(torch.nn.Module):
@@ -114,7 +112,7 @@ class Net(torch.nn.Module):
 class Inner(torch.optim.AdamW):
     """skein's inner optimizer: Muon for the groups with `columns`, AdamW for the others.
 
-    torch.optim.Muon has the same rule, but cannot take fused matrices apart, and DDP and hivemind expect one optimizer.
+    torch.optim.Muon has the same rule, but cannot take fused matrices apart, and torchft expects one optimizer.
     """
 
     def __init__(self, groups: list[dict[str, Any]], inner: dict[str, Any], rate: float):
@@ -143,16 +141,24 @@ class Inner(torch.optim.AdamW):
 
 
 class Pace:
-    """Emulates a device whose steps take a fixed time. As in src/training/engine/pace.ts, shorter sleeps make up for a step that
+    """Emulates a device whose steps take a given time. As in src/training/engine/pace.ts, shorter sleeps make up for a step that
     was delayed on this machine."""
 
-    def __init__(self, seconds: float) -> None:
-        self.seconds, self.began, self.late = seconds, time.perf_counter(), 0.0
+    def __init__(self, job: Job, rows: int) -> None:
+        self.job, self.seconds, self.began, self.late = job, job.seconds_for(rows), time.perf_counter(), 0.0
 
     def begin(self) -> None:
         self.began = time.perf_counter()
 
     def rest(self) -> None:
-        due = self.began + self.seconds - self.late
+        factors = [1, *(change["factor"] for change in self.job.changes if change["atMs"] <= 1000 * self.job.age())]
+        due = self.began + self.seconds * factors[-1] - self.late
         time.sleep(max(0, due - time.perf_counter()))
         self.late = time.perf_counter() - due
+
+    @contextlib.contextmanager
+    def optimizing(self) -> Iterator[None]:
+        """The emulated step includes the optimizer, but not a wait for the other cluster."""
+        began = time.perf_counter()
+        yield
+        self.late += min(time.perf_counter() - began, self.job.seconds_for(0))

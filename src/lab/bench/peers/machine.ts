@@ -15,8 +15,6 @@ const LAST_OUTPUT_CHARACTERS = 2000
 export class Machine {
   readonly #child: ChildProcessByStdio<null, Readable, Readable>
   readonly #closed: Promise<unknown>
-  /** The latest process id that it reported. That process may be in another group. */
-  #worker: number | null = null
   #lastOutput = ''
 
   /** @param onMessage called with each line of JSON, and with null once the process has exited */
@@ -29,7 +27,6 @@ export class Machine {
     })
     createInterface({ input: this.#child.stdout }).on('line', (text) => {
       const message = parseMessage(text)
-      if (typeof message?.pid === 'number') this.#worker = message.pid
       if (message !== null) onMessage(message)
     })
     this.#child.stderr.on('data', (chunk: Buffer) => {
@@ -51,10 +48,8 @@ export class Machine {
   kill(): void {
     const { pid } = this.#child
     const isRunning = this.#child.exitCode === null && this.#child.signalCode === null
-    // The group exists as long as any process is in it. A worker of torchrun leaves it long before it reports its id.
+    // The group exists as long as any process is in it. A child may have left it.
     if (pid !== undefined) for (const target of [-pid, ...(isRunning ? treeOf(pid) : [])]) killProcess(target)
-    if (this.#worker !== null) killProcess(this.#worker)
-    this.#worker = null
   }
 
   /** Kills all processes, and resolves once they have exited. */

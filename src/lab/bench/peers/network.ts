@@ -1,5 +1,6 @@
 // Where the machines of a contestant run: in two clusters of namespaces with a line between them, or together on the loopback device.
 
+import { execFileSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import * as z from 'zod'
 import { packageRoot } from '../../../base/node/package-root.js'
@@ -52,6 +53,12 @@ export async function hasNamespaces(): Promise<boolean> {
 const delayScript = fileURLToPath(new URL('src/lab/bench/peers/delay.py', packageRoot))
 const DELAY_DEVICE = 'delay'
 
+/** An idle link lets 32 kB pass at once. Below 1 Mbit/s, that would carry whole updates in no time, so it is two packets. */
+function shortenBursts(router: string, megabits: number): void {
+  const filter = `tbf rate ${megabits}mbit burst 3kb limit 16kb`
+  execFileSync('tc', `-n ${router} qdisc change dev between root ${filter}`.split(' '))
+}
+
 /**
  * Creates a namespace for each machine. Only the link between the clusters has a limit.
  * @param python command that runs any Python, for a line with a delay
@@ -76,6 +83,8 @@ export async function openLine(line: Line, python: string, signal: AbortSignal):
       clusters.push(cluster)
     }
     const link = await linkRouters(clusters[0], clusters[1], line.megabits)
+    if (line.megabits !== null && line.megabits < 1)
+      for (const { router } of clusters) shortenBursts(router, line.megabits)
     if (line.roundTripMs > 0) {
       // One direction has the delay of the whole round trip, which TCP cannot tell from half in each.
       const command = runIn(clusters[0].router, {

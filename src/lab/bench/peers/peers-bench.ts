@@ -7,18 +7,26 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { packageRoot } from '../../../base/node/package-root.js'
 import { openSplit } from '../../../base/node/token-file.js'
+import { UserError } from '../../../base/user-error.js'
 import { dataShape, loadDataset } from '../../../peer/dataset/load-dataset.js'
 import { readSwarmFile } from '../../../peer/options/swarm-source.js'
 import { stepCost } from '../../../protocol/inner/muon-work.js'
 import { createDataLoader } from '../../../protocol/inner/reading.js'
 import { assignment } from '../../../protocol/swarmfile/assignments.js'
-import { secondsPerStep } from '../../../protocol/swarmfile/devices.js'
+import { paceChanges, secondsPerStep } from '../../../protocol/swarmfile/devices.js'
 import type { SwarmFile } from '../../../protocol/swarmfile/schema.js'
 import { describeModel } from '../../../training/engine/torch/torch-engine.js'
 import { modelOf } from '../../../training/model/models.js'
 import { packageVersion, thisMachine } from '../result.js'
-import { withChurn } from './churn.js'
-import { contestantSettings, describeSettings, lengthOf, probePython, type Settings } from './contestants.js'
+import { speedChanges, withChurn } from './churn.js'
+import {
+  describeSettings,
+  lengthOf,
+  probePython,
+  type Settings,
+  settingsName,
+  settingsOf,
+} from './contestants.js'
 import { Machines, type Program } from './machines.js'
 import { type ContestantName, type LineName, lineNames, lines } from './names.js'
 import { hasNamespaces, loopback, NAMESPACES_NEED, openLine } from './network.js'
@@ -48,14 +56,12 @@ export interface PeersBench {
 /**
  * Measures the contestants in a temporary folder. If the signal ends that, the result has the finished rows.
  *
- * @throws UserError if the text, Python, PyTorch or a line is missing, before anything is measured
+ * @throws UserError if the text, Python, PyTorch, torchft or a line is missing, before anything is measured
  */
 export async function measurePeers(bench: PeersBench, rules: Rules): Promise<PeersResult> {
   const { only, rounds, python, corpus, stretch } = bench
   const { watcher, signal, loss, timing } = rules
-  const { torch, leftOut } = await lookForTorch(bench, signal)
-  for (const [name, reason] of Object.entries(leftOut)) watcher.note(`${name} is left out: ${reason}`)
-  const names = only.filter((name) => !(name in leftOut))
+  const torch = await lookForTorch(bench, signal)
   const isIsolated = await hasNamespaces()
   if (!isIsolated && bench.lines === undefined)
     watcher.note(`The workers share the loopback device, without a limit: ${NAMESPACES_NEED}.`)
@@ -65,22 +71,23 @@ export async function measurePeers(bench: PeersBench, rules: Rules): Promise<Pee
   const open = async (line: LineName) =>
     isIsolated || line !== 'unlimited' ? openLine(lines[line], python, signal) : loopback
   const folder = mkdtempSync(join(tmpdir(), 'skein-bench-'))
-  const job = join(folder, 'job')
   const rows: PeersRow[] = []
   const settings: Record<string, string> = {}
 
   async function takeTurns(round: number, line: LineName): Promise<void> {
+    const job = join(folder, line)
     const network = await open(line)
     try {
-      for (const contestant of names.filter((name) => name !== 'alone' || line === chosen[0])) {
-        const program = programOf(contestantSettings[contestant], bench, job)
+      for (const contestant of only.filter((name) => name !== 'alone' || line === chosen[0])) {
+        const own = settingsOf(contestant, line)
+        const isSwarm = contestant !== 'alone'
+        const program = programOf(own, bench, job, jobSettings(corpus, isSwarm && lines[line].hasChurn))
         const steady = (listener: (event: TrainingEvent) => void) =>
           new Machines(program(), network, folder, listener)
-        const isSwarm = contestant !== 'alone'
         const start = isSwarm && lines[line].hasChurn ? withChurn(steady) : steady
         const kills = isSwarm && bench.kills && line === chosen.findLast((one) => !lines[one].hasChurn)
         const row = await takeTurn({ contestant, line, round, start, kills }, rules)
-        settings[contestant] = describeSettings(contestantSettings[contestant], stretch)
+        settings[settingsName(contestant, line)] = describeSettings(own, stretch)
         rows.push(row)
         watcher.measured(row)
       }
@@ -90,8 +97,11 @@ export async function measurePeers(bench: PeersBench, rules: Rules): Promise<Pee
   }
 
   try {
-    mkdirSync(job)
-    await writeJob(job, readSwarmFile(readyMade('race'), jobSettings(corpus)))
+    for (const line of chosen)
+      await writeJob(
+        join(folder, line),
+        readSwarmFile(readyMade('race'), jobSettings(corpus, lines[line].hasChurn)),
+      )
     // A line that cannot be made must not turn up after the others were measured.
     for (const line of chosen) await (await open(line)).close()
     for (let round = 1; round <= rounds; round++) for (const line of chosen) await takeTurns(round, line)
@@ -109,7 +119,6 @@ export async function measurePeers(bench: PeersBench, rules: Rules): Promise<Pee
     job: jobText(corpus, stretch),
     patienceSeconds,
     settings,
-    leftOut,
     rows,
   }
 }
@@ -117,28 +126,31 @@ export async function measurePeers(bench: PeersBench, rules: Rules): Promise<Pee
 /** The path, because the bare name would mean a file of that name in the current folder, if there is one. */
 const readyMade = (name: string): string => fileURLToPath(new URL(`peers/${name}.yaml`, packageRoot))
 
-async function lookForTorch({ only, python }: PeersBench, signal: AbortSignal) {
-  const leftOut: Record<string, string> = {}
-  if (only.every((name) => 'file' in contestantSettings[name])) return { torch: null, leftOut }
-  const { torch, hivemind, reason } = await probePython(torchCommand(python, ['look']), signal)
-  if (reason !== null && only.includes('hivemind')) leftOut.hivemind = reason
-  return { torch: hivemind === null ? torch : `${torch}, hivemind ${hivemind}`, leftOut }
+/** @returns the versions that the rivals use; null if none takes part */
+async function lookForTorch({ only, python }: PeersBench, signal: AbortSignal): Promise<string | null> {
+  if (only.every((name) => 'file' in settingsOf(name, 'thin'))) return null
+  const command = torchCommand(python, ['look'])
+  const { torch, torchft } = await probePython(command, signal)
+  if (torchft === null) throw new UserError('engine', `${python} has no torchft`, command.remedy)
+  return `${torch}, torchft ${torchft}`
 }
 
-/** The settings that make a swarm file describe the job: the model and the fastest device of `race`, and the dataset. */
-function jobSettings(corpus: string | undefined): string[] {
-  const { run, devices } = readSwarmFile(readyMade('race'), [])
+/** The settings that make a swarm file describe the job: the model and the devices of `race`, and the dataset. */
+function jobSettings(corpus: string | undefined, changesSpeeds = false): string[] {
+  const race = readSwarmFile(readyMade('race'), [])
   return [
-    assignment('run.model', run.model),
-    assignment('devices.secondsPerStep', devices.secondsPerStep),
+    assignment('run.model', race.run.model),
+    assignment('devices.secondsPerStep', race.devices.secondsPerStep),
+    ...(changesSpeeds ? [assignment('devices.changes', speedChanges(race))] : []),
     ...(corpus === undefined ? [] : [assignment('run.data.corpus', corpus)]),
   ]
 }
 
 function programOf(
   settings: Settings,
-  { script, python, corpus, stretch }: PeersBench,
+  { script, python, stretch }: PeersBench,
   job: string,
+  ofJob: readonly string[],
 ): () => Program {
   const length = lengthOf(settings, stretch)
   if ('args' in settings)
@@ -147,7 +159,7 @@ function programOf(
   const peers = readSwarmFile(file, []).peers.map(({ name }) => name)
   // It is validated about as often as the others.
   const set = [
-    ...jobSettings(corpus),
+    ...ofJob,
     assignment('run.stop', { steps: length }),
     assignment('run.validation.everyVersions', peers.length === 1 ? 1 : 4),
   ]
@@ -170,8 +182,10 @@ async function writeJob(folder: string, file: SwarmFile): Promise<void> {
     model: describeModel(model, run.inner),
     inner: run.inner,
     secondsPerStep: file.peers.map((peer) => secondsPerStep(file, peer)),
+    paceChanges: file.peers.map((peer) => paceChanges(file, peer)),
     muonCost: stepCost(run),
   }
+  mkdirSync(folder)
   await writeFile(join(folder, 'job.json'), JSON.stringify(job))
   await writeFile(join(folder, 'theta.f32'), model.initial(run.seed))
   await writeFile(join(folder, 'train.i32'), Int32Array.from(train.subarray(0, train.length)))

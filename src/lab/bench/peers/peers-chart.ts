@@ -58,9 +58,7 @@ export function peersChart({ rows, loss: target }: PeersResult): Chart {
 
 const colors = {
   skein: '#d62728',
-  ddp: '#4c78a8',
-  hivemind: '#54a24b',
-  diloco: '#b279a2',
+  torchft: '#4c78a8',
   opendiloco: '#f58518',
   alone: '#777',
 }

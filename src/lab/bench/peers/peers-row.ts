@@ -42,8 +42,7 @@ export const peersResultSchema = resultSchema('peers', peersRowSchema).extend({
     .number()
     .positive()
     .describe('Time limit for the next step after a kill; later counts as never.'),
-  settings: z.record(z.string(), z.string()).describe('Settings of each contestant.'),
-  leftOut: z.record(z.string(), z.string()).describe('Contestants that were not measured, with the reason.'),
+  settings: z.record(z.string(), z.string()).describe('Settings of each contestant, also for single links.'),
 })
 export type PeersResult = z.infer<typeof peersResultSchema>
 
@@ -101,7 +100,6 @@ export function mergeResults(earlier: PeersResult, later: PeersResult): PeersRes
     ...later,
     machine,
     settings: { ...earlier.settings, ...later.settings },
-    leftOut: { ...earlier.leftOut, ...later.leftOut },
     rows: [...earlier.rows, ...rows],
   }
 }

@@ -8,6 +8,10 @@ import { MACHINES } from './names.js'
 
 const script = fileURLToPath(new URL('src/lab/bench/peers/contestants.py', packageRoot))
 
+/** torchft has no wheel for a Python after 3.13, so pip compiles it, which needs Rust and protoc. It fails to load with a later OpenTelemetry. */
+export const INSTALL_RIVALS =
+  'python3.15 -m venv torch && PYO3_USE_ABI3_FORWARD_COMPATIBILITY=1 torch/bin/pip install torch==2.16.0 torchft==0.2.0 opentelemetry-sdk==1.45.3 numpy'
+
 /** The command that runs contestants.py. */
 export const torchCommand = (python: string, args: readonly string[]): Command => ({
   ...pythonCommand(python, [script, ...args]),
@@ -15,12 +19,13 @@ export const torchCommand = (python: string, args: readonly string[]): Command =
     OMP_NUM_THREADS: '1',
     MKL_NUM_THREADS: '1',
     PYTHONDONTWRITEBYTECODE: '1',
+    // With any other value, torchft exports its logs.
+    TORCHFT_USE_OTEL: 'false',
     // As for skein's own engine `torch`: otherwise glibc returns buffers to the system at every step.
     MALLOC_MMAP_MAX_: '0',
     MALLOC_TRIM_THRESHOLD_: String(2 ** 34),
   },
-  remedy:
-    'run python3.13 -m venv torch && torch/bin/pip install torch==2.9.1 hivemind==1.1.12 numpy==2.2.6, and add --python torch/bin/python; or measure only skein with --only skein',
+  remedy: `install Rust and protoc, run ${INSTALL_RIVALS}, and add --python torch/bin/python; or measure only skein with --only skein`,
 })
 
 /**
@@ -33,7 +38,7 @@ export function torchProgram(settings: readonly string[], python: string, job: s
   return {
     machines: MACHINES,
     coordinator: 0,
-    rejoining: [],
+    rejoining: ['--rejoin'],
     command: (machine, { address, device }, folder, first) => {
       const options = { job, out: folder, worker: machine, host: address, device, join: first }
       const given = Object.entries(options).filter(([, value]) => value !== null)
