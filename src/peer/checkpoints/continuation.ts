@@ -76,13 +76,17 @@ export async function continuationOf(
     return { run }
   }
   const isSameData = content === manifest.content
+  const choosesShards = manifest.stream === undefined && recipeChooses(run, 'data.shards')
   const hasSameOrder =
     before.seed === run.seed &&
-    before.reading.length === run.data.shards &&
+    (before.reading.length === run.data.shards || choosesShards) &&
     (manifest.stream !== undefined || before.context === predictionsOf(run.model))
   if (isSameData && hasSameOrder) {
     const keepsMethod = recipeChooses(run, 'inner.method') && before.method !== 'gradient'
-    const same = keepsMethod ? withValues(run, { 'inner.method': before.method }) : run
+    const same = withValues(run, {
+      'data.shards': before.reading.length,
+      ...(keepsMethod && { 'inner.method': before.method }),
+    })
     return {
       run: withPretrainingPlan(same, architectureOf(run.model, tokens).layout.size, launch),
       reading: before.reading,

@@ -18,7 +18,7 @@ import type { Dataset } from './dataset.js'
 import { loadDataset } from './load-dataset.js'
 
 /** Beyond this many tokens, shards spare tabs most of the text. */
-const smallText = 4_000_000
+const smallText = 16_000_000
 
 /** What a founder knows about its run besides the settings. */
 export interface Launch {

@@ -55,10 +55,9 @@ export function fitToDataset(
   { tokens, rowsPerStep, isSmall, context, isTimed, weightGain, machines, facts }: DatasetFacts,
 ): RunConfig {
   const { packing } = tokens
-  // A small dataset gets a single shard. A round never leaves its shard, so in a tiny one it would
-  // repeat the same rows.
-  const usesOneShard =
-    isSmall && recipeChooses(written, 'data.shards') && (packing ?? written.stop.epochs) !== undefined
+  // A small dataset gets a single shard. A round never leaves its shard, so it would repeat the rows of a tiny one,
+  // and see only one topic of a sorted corpus.
+  const usesOneShard = isSmall && recipeChooses(written, 'data.shards')
   const batch = rowsPerStep ?? (isTimed ? written.inner.batch : batchSizeForText(written, tokens, context))
   const optimizer = chooseAdapterOptimizer(written, packing, batch, weightGain, machines)
   const forgetsMore = facts === 'varied facts' && optimizer['inner.method'] === 'muon'
