@@ -31,9 +31,9 @@ export type GradientFrame = ContributionFrame | ChunkFrame | Message
 
 /**
  * With up to this many subscribers, the author sends every chunk to each of them directly, so they
- * need not know each other.
+ * need not know each other. If each of them publishes too, forwarding would only add duplicates.
  */
-export const DIRECT_SUBSCRIBERS = 4
+export const DIRECT_SUBSCRIBERS = 15
 
 /** Maximum size of a gossip frame: a chunk with its envelope. */
 export const FRAME_CAP_BYTES = MAX_CHUNK_BYTES + 4096

@@ -38,6 +38,6 @@ describe('A message of a contribution', () => {
 
   it('carries one chunk on a slow path, or if others have to forward it', async () => {
     assert.deepEqual(await messagesFor(0.1), [0, 1, 2, 3, 4, 5])
-    assert.deepEqual(await messagesFor(100, 100, 100, 100, 100), [0, 1, 2, 3, 4, 5])
+    assert.deepEqual(await messagesFor(...new Array<number>(16).fill(100)), [0, 1, 2, 3, 4, 5])
   })
 })
