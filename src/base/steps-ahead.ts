@@ -18,6 +18,11 @@ export class StepsAhead<Step> {
     this.#steps.catch(() => {})
   }
 
+  /** Resolves once there are no more steps. */
+  async ended(): Promise<void> {
+    await this.#steps.catch(() => {})
+  }
+
   /** Waits for the step that is under way. @throws what a step has thrown */
   stop(): Promise<Step[]> {
     this.#stop.abort()

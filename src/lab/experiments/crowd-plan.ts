@@ -7,7 +7,7 @@
 //
 // If clusters aggregate, m counts their teams, and each head first collects from its team and later passes the model on.
 
-import type { CodecName } from '../../base/codec-names.js'
+import type { GivenCodecName } from '../../base/codec-names.js'
 import { fastestSpeed } from '../../protocol/outer/dylu.js'
 import { allows } from '../../protocol/swarmfile/combinations.js'
 import { secondsPerStep } from '../../protocol/swarmfile/devices.js'
@@ -27,7 +27,7 @@ export interface CrowdChoice {
   readonly layout: Layout
   /** 1 without aggregation. */
   readonly clusters: number
-  readonly codec: CodecName
+  readonly codec: GivenCodecName
   /** What its leader, and each of its replicas, receives in a round. */
   readonly bytesIn: number
   readonly lineSeconds: number
@@ -52,9 +52,14 @@ export function planCrowd(file: SwarmFile, data: DataShape): CrowdPlan {
   const { peers, clusters, links, run } = file
   const parameters = architectureOf(run.model, data, run.adapter).layout.size
   const all = codecsOf({ ...run.compression, codec: 'auto' })
-  const bytesIn = (codec: CodecName) => codecNamed(all, codec).encodedBytes(parameters)
+  const bytesIn = (codec: GivenCodecName) => codecNamed(all, codec).encodedBytes(parameters)
   const stepsPerSecond = fastestSpeed(peers.map((peer) => 1 / secondsPerStep(file, peer))) ?? 1
-  const exchange = (members: number, up: CodecName, down: CodecName, lines: readonly LinkConfig[]) => {
+  const exchange = (
+    members: number,
+    up: GivenCodecName,
+    down: GivenCodecName,
+    lines: readonly LinkConfig[],
+  ) => {
     const rate = rateOf(lines)
     const lineSeconds = (members * bytesIn(up)) / rate
     const outerSeconds = (members * parameters * outerNanoseconds) / 1e9
@@ -65,7 +70,7 @@ export function planCrowd(file: SwarmFile, data: DataShape): CrowdPlan {
     links.filter((link) => (link.within !== undefined) === is),
   )
   const slow = between.length > 0 ? between : links
-  const choiceOf = (layout: Layout, count: number, codec: CodecName): CrowdChoice => {
+  const choiceOf = (layout: Layout, count: number, codec: GivenCodecName): CrowdChoice => {
     const sizes =
       count === clusters.length
         ? clusterSizes(file)

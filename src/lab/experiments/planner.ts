@@ -1,7 +1,7 @@
 // Finds the length of rounds, codec and layout that keep given devices busy on given links. For each codec
 // and layout it looks for the shortest sufficient rounds.
 
-import type { CodecName } from '../../base/codec-names.js'
+import type { GivenCodecName } from '../../base/codec-names.js'
 import { recipeChooses } from '../../protocol/recipe/choices.js'
 import { isSet } from '../../protocol/swarmfile/combinations.js'
 import { secondsPerStep } from '../../protocol/swarmfile/devices.js'
@@ -14,7 +14,7 @@ import { maximum } from './statistics.js'
 
 interface Variant {
   readonly layout: Layout
-  readonly codec: CodecName
+  readonly codec: GivenCodecName
 }
 
 export interface Choice extends Variant {

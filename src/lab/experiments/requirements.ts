@@ -1,7 +1,7 @@
 // Calculates what training requires: memory, and the lowest rate at which exchanges leave devices busy. The
 // conditions come from scaling laws for local SGD across clusters and at the edge.
 
-import type { CodecName } from '../../base/codec-names.js'
+import type { GivenCodecName } from '../../base/codec-names.js'
 import { decoderOf } from '../../peer/pretrained/pretrained.js'
 import { exchangeBytes, roundBytes, stateBytes } from '../../protocol/outer/memory.js'
 import { isExternal } from '../../protocol/swarmfile/external.js'
@@ -13,7 +13,7 @@ import { architectureOf, type DataShape } from '../../training/model/kinds.js'
 export const busy = 0.9
 
 /** What a plan chooses from, in order of decreasing precision. */
-export const codecs = ['fp32', 'int8', 'int4'] as const satisfies readonly CodecName[]
+export const codecs = ['fp32', 'int8', 'int4'] as const satisfies readonly GivenCodecName[]
 
 /** Bytes per device, with the frozen base but without activations; a replica needs `replica` bytes more. */
 export interface Memory {

@@ -1,6 +1,5 @@
 // The virtual network as seen by one simulated process, with the interface that the runtime uses.
 
-import { chunkBytesOf } from '../../base/content.js'
 import type { Hash, PeerId } from '../../base/ids.js'
 import { minPredictedParameters } from '../../peer/checkpoints/initial-version.js'
 import type { PeerMesh } from '../../peer/runtime/executor.js'
@@ -11,6 +10,9 @@ import type { VirtualNetwork } from './network.js'
 import { isTheta } from './outer-states.js'
 import type { NetworkEnd, SimulatedPeer } from './peer.js'
 import { failureMs, type Processes } from './processes.js'
+
+/** The usual size of a snapshot's header, which holds the ledger. */
+const headerBytes = 4_000
 
 export interface MeshParts {
   readonly network: VirtualNetwork
@@ -127,12 +129,12 @@ export class VirtualMesh implements PeerMesh, NetworkEnd {
     throw new Error('no reachable peer has it')
   }
 
-  /** A real peer computes version 0 from the run's seed, and downloads only the chunk of a snapshot that has the ledger. */
+  /** A real peer computes version 0 from the run's seed, and downloads only the header of its snapshot. */
   #bytesToFetch(name: BulkName, bytes: number): number {
     const { run, parameters = 0, realParameters = parameters } = this.peer.memory?.driver.state.setup ?? {}
     const isSeeded = run?.warmStart === undefined && realParameters >= minPredictedParameters
     if (!isSeeded || !('version' in name) || name.version > 0) return bytes
-    return name.kind === 'theta' ? 0 : Math.min(bytes, chunkBytesOf(bytes) / this.parts.network.scale)
+    return name.kind === 'theta' ? 0 : Math.min(bytes, headerBytes / this.parts.network.scale)
   }
 
   readonly fetchLarge = this.fetch.bind(this)

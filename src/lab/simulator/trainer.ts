@@ -18,7 +18,7 @@ import {
   type StepProgress,
   type Trainer,
 } from '../../protocol/ports/trainer.js'
-import { codecNamed, codecsOf } from '../../protocol/vectors/codec.js'
+import { codecOf } from '../../protocol/vectors/codec.js'
 import { lengthOf, wholeVector } from '../../protocol/vectors/fragments.js'
 import { subtract } from '../../protocol/vectors/vector.js'
 import { chunkLayoutOf } from '../../protocol/wire/chunks.js'
@@ -39,7 +39,7 @@ export interface TrainerParts {
   readonly clock: VirtualClock
   readonly task: SimulatedTask
   /** The rules for local steps. */
-  readonly rules: LocalRules & { readonly inner: { readonly overlap?: boolean } }
+  readonly rules: LocalRules
   /** Decides whether the round that is ending fails, and how. */
   readonly sabotage: (peer: string) => TrainerFault | null
 }
@@ -139,7 +139,7 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
     this.#inner = inner ?? noInner
     const common = { learningRate: 0, ms: trainMs / steps }
     // Steps ahead are counted by their reports.
-    const each = losses ?? (rules.inner.overlap ? new Array<number>(steps).fill(loss) : undefined)
+    const each = losses ?? (planned.plan ? new Array<number>(steps).fill(loss) : undefined)
     if (each === undefined) onStep({ step: steps, loss, ...common })
     else for (const [at, stepLoss] of each.entries()) onStep({ step: at + 1, loss: stepLoss, ...common })
     if (this.#sabotage === 'too-large') for (const i of gradient.keys()) gradient[i] *= 1_000
@@ -223,7 +223,7 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
     if (this.#sabotage === 'wrong-norm') return { ...coded, norm: 2 * coded.norm || 1 }
     if (this.#sabotage !== 'not-finite') return coded
     const { codec: name, density, gradient, fragment = wholeVector(gradient) } = uncoded
-    const codec = codecNamed(codecsOf({ codec: name, density }), name)
+    const codec = codecOf(name, density)
     const values = codec.decode(coded.payload, lengthOf(fragment)).fill(Number.NaN, 0, 1)
     const payload = codec.encode(values)
     return { ...coded, payload, chunkLayout: chunkLayoutOf(payload, sha256) }

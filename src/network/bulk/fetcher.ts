@@ -169,6 +169,10 @@ function describe(name: BulkName): string {
       return `theta of version ${name.version}`
     case 'snapshot':
       return `the snapshot of version ${name.version}`
+    case 'header':
+      return `the ledger of version ${name.version}`
+    case 'residual':
+      return "the team's residual"
     case 'payload':
       return `the payload ${name.hash.slice(0, 12)}...`
     case 'corpus':

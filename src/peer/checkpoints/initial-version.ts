@@ -17,7 +17,7 @@ export async function readInitialModel(model: InitialModelRequest): Promise<Floa
   return thread.call('read', [model]).finally(() => thread.close())
 }
 
-/** A smaller model gains nothing: it fits in a snapshot's first chunk, which holds the ledger and is fetched anyway. */
+/** A smaller model is downloaded sooner than it is computed. */
 export const minPredictedParameters = 2 ** 14
 
 export class InitialVersion {
@@ -28,28 +28,34 @@ export class InitialVersion {
     private readonly theta: () => Promise<Float32Array | null>,
   ) {}
 
-  /** Returns a local prediction of the content to be downloaded. Chunks that match it are not transferred. */
-  async deltaBase(name: BulkName): Promise<Pick<FetchOptions, 'deltaBase'>> {
+  /**
+   * Returns a local prediction of the content to be downloaded. Chunks that match it are not transferred.
+   *
+   * @param fetchHeader downloads a snapshot's header, without which its first chunk would not match
+   */
+  async deltaBase(
+    name: BulkName,
+    fetchHeader?: () => Promise<Uint8Array | undefined>,
+  ): Promise<Pick<FetchOptions, 'deltaBase'>> {
     if (this.parameters < minPredictedParameters || !('version' in name)) return {}
     // For a later snapshot, only zeros can be predicted: the buffer of delayed Nesterov is zero after every cycle.
     const theta = name.version === 0 ? await this.theta() : null
     if (name.kind === 'theta') return theta === null ? {} : { deltaBase: bytesUnder(theta) }
     const bytes = bytesUnder(theta ?? new Float32Array())
     const zeros = optimizerIn(this.outer).slots.length * bytes.length
-    return { deltaBase: (length) => predictSnapshot(bytes, zeros, length) }
+    const header = (theta && (await fetchHeader?.())) ?? new Uint8Array()
+    return { deltaBase: (length) => predictSnapshot(header, bytes, zeros, length) }
   }
 }
 
-/**
- * Predicts an initial snapshot, which ends with theta followed by the optimizer's zeroed slots. The
- * header is left zero.
- */
-function predictSnapshot(theta: Uint8Array, zeros: number, bytes: number): BulkContent {
+/** Predicts an initial snapshot, which ends with theta followed by the optimizer's zeroed slots. */
+function predictSnapshot(header: Uint8Array, theta: Uint8Array, zeros: number, bytes: number): BulkContent {
   const at = bytes - zeros - theta.length
   return {
     bytes,
     read: (start, end) => {
       const piece = new Uint8Array(end - start)
+      piece.set(header.subarray(start, end))
       if (end > at) piece.set(theta.subarray(Math.max(0, start - at), end - at), Math.max(0, at - start))
       return piece
     },

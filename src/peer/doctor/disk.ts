@@ -49,7 +49,8 @@ export function storedBy(
   if (!isLarge(parameters)) return [...common, roundsOf(4)]
   const savesResidual = codecsOf(run.compression).has('topk') || fragmentCount(run) > 1
   // The versions that are held and the next, one that is being validated, the residuals, and two for overlap.
-  const temporary = thetasKept + 1 + (statesKept + 1) * slots + 1 + rounds + (run.inner.overlap ? 2 : 0)
+  const temporary =
+    thetasKept + 1 + (statesKept + 1) * slots + 1 + rounds + ((run.inner.overlap ?? run.recipe) ? 2 : 0)
   return [
     ...common,
     roundsOf(savesResidual ? 2 : 0),

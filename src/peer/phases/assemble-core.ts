@@ -48,7 +48,7 @@ export function assembleCore(
     bestStore: results.checkpointer,
     checkpoint: (...checkpoint) => results.checkpointer.keep(...checkpoint),
     newRoom: isLarge(setup.parameters) ? workerFiles.newFile : undefined,
-    deltaBase: (name) => first.deltaBase(name),
+    deltaBase: (...request) => first.deltaBase(...request),
     evaluate: (theta, batches = setup.run.validation.batches) => evaluation.evaluate(theta, batches),
     initialModel: () => ownStates.initialModel(trainer),
     conclude: () => {

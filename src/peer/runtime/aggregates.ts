@@ -11,12 +11,14 @@ import type { AssignmentId, Hash } from '../../base/ids.js'
 import { sum } from '../../base/statistics.js'
 import type { Vector, WritableVector } from '../../base/vectors.js'
 import type { EffectOf, ReadyPart } from '../../protocol/core/events.js'
-import type { Verdict } from '../../protocol/core/ledger/entries.js'
+import type { Assignment, Verdict } from '../../protocol/core/ledger/entries.js'
 import type { Manifest, Part } from '../../protocol/core/ledger/manifest.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+import { int4 } from '../../protocol/vectors/int4.js'
 import { cosine, haveSameSigns } from '../../protocol/vectors/sketch.js'
 import type { EncodedGradient } from './coding.js'
+import { decodeLazily } from './contents.js'
 import type { Dispatch } from './driver.js'
 import { inTurn } from './in-turn.js'
 import type { JobWorld } from './jobs.js'
@@ -66,6 +68,8 @@ export class Aggregates {
   readonly #residualBuffers: WritableVector[] = []
   /** The average that awaits its verdict. Its residual replaces `#residual` only if it is applied. */
   #latest: { readonly assignment: AssignmentId; readonly coded: EncodedGradient } | null = null
+  /** The latest residual as the team's members get it, once one has asked for it. */
+  #encodedResidual: Promise<Uint8Array | null> | null = null
   readonly #queue = inTurn()
 
   constructor(private readonly parts: AggregateParts) {}
@@ -93,6 +97,33 @@ export class Aggregates {
 
   held(hash: Hash): Uint8Array | null {
     return this.#latest?.coded.chunkLayout.payload === hash ? this.#latest.coded.payload : null
+  }
+
+  /** The residual in four bits. It assumes that the latest average is applied, as a member may hear of that first. */
+  encodedResidual(): Promise<Uint8Array | null> {
+    const { compression, rounds } = this.parts
+    this.#encodedResidual ??= this.#queue(async () => {
+      const gradient = this.#latest?.coded.residual ?? this.#residual
+      const request = { residual: null, into: null, codec: int4.name, density: compression.density }
+      return gradient && (await rounds.coding.encode({ ...request, gradient })).payload
+    })
+    return this.#encodedResidual
+  }
+
+  /**
+   * The team head's residual, for the lookahead of a round; undefined unless the round has both a team and a lookahead.
+   * A head that has not averaged anything yet has none, and one that is lost takes it along.
+   */
+  residualFor({ plan, head, team }: Assignment): Promise<Vector | null> | undefined {
+    if (plan?.lookahead === undefined || (head ?? team) === undefined) return undefined
+    const { mesh, format } = this.parts
+    const atMost = int4.encodedBytes(format.parameters)
+    const encoded =
+      head === undefined ? this.encodedResidual() : mesh.fetch({ kind: 'residual' }, [head], null, { atMost })
+    return encoded.then(
+      (bytes) => (bytes?.length === atMost ? decodeLazily(bytes, format.parameters, int4) : null),
+      () => null,
+    )
   }
 
   forget(assignment: AssignmentId, outcome: Verdict['kind'] | null): void {
@@ -155,6 +186,7 @@ export class Aggregates {
       feedback: compression.feedback,
     })
     this.#latest = { assignment: own.assignment, coded }
+    this.#encodedResidual = null
     return { ...own, ...coded.chunkLayout, codec, norm: coded.norm, parts }
   }
 }

@@ -24,6 +24,7 @@ export async function encodeGradient(request: EncodeRequest, world: JobWorld): P
   const { gradient, residual, codec, fragment } = request
   const isExact =
     residual === null && codec === 'fp32' && (!fragment || lengthOf(fragment) === gradient.length)
-  const into = isExact ? undefined : (request.into ?? new Float32Array(gradient.length))
+  const into =
+    isExact || request.into === null ? undefined : (request.into ?? new Float32Array(gradient.length))
   return { ...(await runJob(world, 'encode', { ...request, into })), residual: into ?? null }
 }

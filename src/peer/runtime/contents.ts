@@ -53,3 +53,15 @@ export async function digestOf(vector: Vector, world: Pick<World, 'yieldToEventL
   await overSlices(world, { vector }, {}, (slices) => hasher.update(bytesUnder(slices.vector)))
   return hasher.name()
 }
+
+/** The beginning of a safetensors file, up to its first tensor. It closes the file. */
+export async function headerOf(file: Content | null): Promise<Uint8Array | null> {
+  if (file === null) return null
+  const { read } = asContent(file)
+  try {
+    const { buffer, byteOffset } = await read(0, 8)
+    return new Uint8Array(await read(0, 8 + new DataView(buffer).getUint32(byteOffset, true)))
+  } finally {
+    release(file)
+  }
+}

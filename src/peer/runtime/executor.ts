@@ -19,6 +19,7 @@ import type { ApartWork } from './apart/apart-work.js'
 import type { Benchmarks } from './benchmarks.js'
 import type { BestVersion } from './best-version.js'
 import type { Broadcasts } from './broadcasts.js'
+import { headerOf } from './contents.js'
 import type { Contributions } from './contributions.js'
 import type { Dispatch, OutwardEffect } from './driver.js'
 import type { ModelFetches } from './model-fetches.js'
@@ -201,6 +202,10 @@ export class Executor {
         return new Uint8Array(name.bytes)
       case 'snapshot':
         return duties.encodedSnapshot(name.version)
+      case 'header':
+        return headerOf(await duties.encodedSnapshot(name.version))
+      case 'residual':
+        return this.parts.aggregates.encodedResidual()
       case 'payload':
         await fetches.waitForArrival(name.hash)
         return (
@@ -234,8 +239,14 @@ export class Executor {
   }
 
   #train({ assignment, base, without, codec }: EffectOf<'train'>): void {
-    const { states, rounds } = this.parts
-    rounds.train({ ...assignment, base }, () => states.theta(base), without, codec)
+    const { states, rounds, aggregates } = this.parts
+    rounds.train(
+      { ...assignment, base },
+      () => states.theta(base),
+      without,
+      codec,
+      aggregates.residualFor(assignment),
+    )
   }
 
   #publishContribution({ topic, manifest }: EffectOf<'publish-contribution'>): void {

@@ -33,6 +33,18 @@ const maxCalls = 24
 /** A round's result. `aheadMs` is the part of its training time that was spent before the round began. */
 export type OverlappedResult = RoundResult & { readonly aheadMs?: number }
 
+export interface OverlappingTrainer extends Pick<Trainer, 'train' | 'cutShort'> {
+  /** Whether a team has stopped sharing its steps, so that none should be taken ahead. */
+  hasStopped?(): boolean
+}
+
+interface NextRound extends Round {
+  /** The residual for the round's lookahead. */
+  readonly unsent?: Vector
+  /** How long the round has waited for the steps ahead to end. */
+  readonly waitedMs?: number
+}
+
 export class Overlap {
   /** The worker's current parameters. The array is empty until the first round that allows steps ahead. */
   #position: WritableVector = new Float32Array()
@@ -46,7 +58,7 @@ export class Overlap {
   #idle: Promise<unknown> = Promise.resolve()
 
   constructor(
-    private readonly trainer: Pick<Trainer, 'train' | 'cutShort'>,
+    private readonly trainer: OverlappingTrainer,
     private readonly time: TimeTracker,
     private readonly world: Pick<World, 'now'> & JobWorld,
     /** Whether all steps ahead are one call, which the next round cuts short. On a GPU, a call costs as much as a step. */
@@ -57,12 +69,13 @@ export class Overlap {
 
   /** Trains a round. The steps ahead count towards it if it begins with their data. */
   train(
-    round: Round,
+    { unsent, waitedMs, ...round }: NextRound,
     attempt: { readonly aborted: boolean },
     onStep: (report: StepProgress) => void,
   ): Promise<OverlappedResult> {
-    if (round.plan?.ahead === undefined && this.#position.length === 0) return this.#runTrainer(round, onStep)
-    const result = whileKept(round.theta, () => this.#train(round, attempt, onStep))
+    if ((round.plan?.ahead ?? unsent) === undefined && this.#position.length === 0)
+      return this.#runTrainer(round, onStep)
+    const result = whileKept(round.theta, () => this.#train({ ...round, unsent, waitedMs }, attempt, onStep))
     this.#idle = result.catch(() => {})
     return result
   }
@@ -84,6 +97,7 @@ export class Overlap {
     const steps = new StepsAhead({
       most: Math.floor(plan.ahead / stepsPerCall),
       step: async (stop) => {
+        if (this.trainer.hasStopped?.()) return null
         if (this.usesOneCall) stop.addEventListener('abort', () => this.trainer.cutShort?.())
         const reports: StepProgress[] = []
         const round = { ...truncateRound(remainderOfRound(data, taken), stepsPerCall), theta: this.#position }
@@ -108,6 +122,11 @@ export class Overlap {
     this.#ahead = { data, steps }
   }
 
+  /** Resolves once the steps ahead have ended by themselves. */
+  async stepsAheadEnded(): Promise<void> {
+    await this.#ahead?.steps.ended()
+  }
+
   /** Discards the steps ahead. Resolves once the trainer is free. */
   discardStepsAhead(): Promise<unknown> {
     this.#idle = this.#stopStepsAhead()
@@ -125,9 +144,9 @@ export class Overlap {
   }
 
   async #train(
-    ...[{ theta, ...round }, attempt, onStep]: Parameters<Overlap['train']>
+    ...[{ theta, unsent, waitedMs: before = 0, ...round }, attempt, onStep]: Parameters<Overlap['train']>
   ): Promise<OverlappedResult> {
-    const beganAt = this.world.now()
+    const beganAt = this.world.now() - before
     const data = this.#ahead?.data
     const taken = await this.#stopStepsAhead()
     const waitedMs = this.world.now() - beganAt
@@ -138,6 +157,14 @@ export class Overlap {
     if (ahead === 0)
       await computeAll(this.world, 'position = theta; moved = 0', { theta }, { position, moved })
     else await computeAll(this.world, 'position = theta - moved', { theta, moved }, { position })
+    const share = round.plan?.lookahead ?? 0
+    if (unsent !== undefined)
+      await computeAll(
+        this.world,
+        'position = position - share * unsent',
+        { position, share, unsent },
+        { position },
+      )
     if (attempt.aborted) throw new RoundAborted()
     for (const [i, report] of taken.slice(0, ahead).entries()) onStep({ ...report, step: i + 1 })
     const rest = await this.#runTrainer(

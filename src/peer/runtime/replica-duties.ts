@@ -77,10 +77,13 @@ export async function withSnapshot<Whole, Result>(
 }
 
 /** Finds content similar to what is about to be fetched, so that only the differences are sent. */
-export type DeltaBase = (name: BulkName) => Promise<Pick<FetchOptions, 'deltaBase'>>
+export type DeltaBase = (
+  name: BulkName,
+  fetchHeader?: () => Promise<Uint8Array | undefined>,
+) => Promise<Pick<FetchOptions, 'deltaBase'>>
 
 export interface ReplicaParts<Whole> {
-  readonly mesh: Pick<Mesh, 'fetchLarge'>
+  readonly mesh: Pick<Mesh, 'fetch' | 'fetchLarge'>
   readonly world: Pick<World, 'later' | 'now'>
   readonly log: DurableEntries
   readonly snapshots: DurableSnapshots<Whole>
@@ -281,7 +284,11 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
   ): Promise<void> {
     const { deltaBase, mesh, parameters, isFatal } = this.parts
     const name = { kind: 'snapshot', version } as const
-    const options = { atMost: maxSnapshotBytes(parameters), ...(await deltaBase(name)) }
+    const atMost = maxSnapshotBytes(parameters)
+    // If this fails, the header comes with the snapshot.
+    const fetchHeader = () =>
+      mesh.fetch({ kind: 'header', version }, donors, null, { atMost }).catch(() => undefined)
+    const options = { atMost, ...(await deltaBase(name, fetchHeader)) }
     let failure: unknown = new Error('no connected peer has it')
     for (const donor of donors) {
       let fetched: Fetched | undefined

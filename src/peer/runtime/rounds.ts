@@ -25,7 +25,7 @@ import type { GradientEncoder } from './coding.js'
 import type { Dispatch } from './driver.js'
 import { inTurn } from './in-turn.js'
 import type { JobWorld } from './jobs.js'
-import { Overlap, type OverlappedResult } from './overlap.js'
+import { Overlap, type OverlappedResult, type OverlappingTrainer } from './overlap.js'
 import { Positions, type UnmergedContribution } from './positions.js'
 import { reasonOf } from './reason.js'
 import { Residuals } from './residuals.js'
@@ -62,6 +62,9 @@ interface Start {
   readonly drift: Float32Array | null
   readonly takenIn: readonly AssignmentId[]
 }
+
+/** An assignment, with the residual for its lookahead. */
+type AssignedRound = Assignment & { readonly unsent: Promise<Vector | null> | null }
 
 /** A round in progress. Its starting parameters are large, so they are retained only if mixing needs them. */
 interface RunningRound {
@@ -115,9 +118,10 @@ export class Rounds {
   constructor(private readonly parts: RoundParts) {
     this.#positions = new Positions(parts.world)
     this.#residuals = new Residuals(this.#positions, parts, this.#pending)
-    const trainer: Pick<Trainer, 'train' | 'cutShort'> = {
+    const trainer: OverlappingTrainer = {
       train: (round, onStep) => parts.trainer.train(this.#exchange?.joinedBy(round) ?? round, onStep),
       cutShort: () => parts.trainer.cutShort?.(),
+      hasStopped: () => this.#exchange?.goesOn === false,
     }
     this.#overlap = new Overlap(trainer, parts.time, parts.world, parts.hasSlowHost, parts.newVector)
   }
@@ -137,18 +141,22 @@ export class Rounds {
    *
    * @param theta returns the parameters of the assignment's base version; undefined if it is no longer held
    * @param without the worker's own contributions that the version lacks, and from which the round continues
+   * @param ofTeam the residual of the team's averages, which takes the place of the worker's own in the lookahead
    */
   train(
     assignment: Assignment,
     theta: () => Promise<Vector | undefined>,
     without: readonly AssignmentId[],
     codec: CodecName,
+    ofTeam?: Promise<Vector | null>,
   ): void {
     const { stream, position, steps, deadlineMs } = assignment
     // The leader knows nothing of a site's own stream, and gets no bookmark of it.
     const order = stream ?? { readAheadTo: position + 2 * steps, scheduled: position }
     this.parts.feed?.begin(assignment, order, deadlineMs * dataWaitShare)
-    this.#run(this.newAttempt(), assignment, theta, without, codec).catch((error: Error) => {
+    const unsent =
+      assignment.plan?.lookahead === undefined ? null : (ofTeam ?? this.#queue(() => this.#residuals.current))
+    this.#run(this.#begin(), { ...assignment, unsent }, theta, without, codec).catch((error: Error) => {
       if (error instanceof RoundAborted) return
       this.#exchange?.close()
       this.#failure = error
@@ -171,8 +179,12 @@ export class Rounds {
 
   /** Begins a piece of work that `abort` can cancel. A running benchmark is aborted first. */
   newAttempt(): Attempt {
-    if (this.#attempt.isTrial) this.abort()
     this.#exchange?.close()
+    return this.#begin()
+  }
+
+  #begin(): Attempt {
+    if (this.#attempt.isTrial) this.abort()
     this.parts.time.begin()
     this.#attempt = { aborted: false }
     return this.#attempt
@@ -227,7 +239,7 @@ export class Rounds {
 
   async #run(
     attempt: Attempt,
-    assignment: Assignment,
+    assignment: AssignedRound,
     theta: () => Promise<Vector | undefined>,
     without: readonly AssignmentId[],
     codec: CodecName,
@@ -246,7 +258,7 @@ export class Rounds {
   /** Retains the base version until the trainer has received it, because the round may have to wait for its data. */
   async #start(
     attempt: Attempt,
-    assignment: Assignment,
+    assignment: AssignedRound,
     held: Promise<Vector>,
     without: readonly AssignmentId[],
   ): Promise<RunningRound | null> {
@@ -257,18 +269,26 @@ export class Rounds {
   }
 
   /** Starts training once the shard and the trainer are ready. Returns null if the round was aborted meanwhile. */
-  async #startTrainer(attempt: Attempt, assignment: Assignment, start: Start): Promise<RunningRound | null> {
+  async #startTrainer(
+    attempt: Attempt,
+    assignment: AssignedRound,
+    start: Start,
+  ): Promise<RunningRound | null> {
     const { id, shard, position, steps, plan, stream } = assignment
     await this.parts.ensureShard?.(shard)
     await this.#resultRead
+    const unsent = await assignment.unsent
+    const waitedMs = this.#exchange === null ? 0 : await this.#windUp(this.#exchange)
     if (attempt.aborted) return null
-    this.#exchange = this.parts.exchanges?.open(assignment) ?? null
+    this.#exchange = this.parts.exchanges?.open(assignment, waitedMs) ?? null
     const round = {
       theta: start.position,
       shard,
       position,
       steps,
       ...(plan !== undefined && { plan }),
+      ...(unsent && { unsent }),
+      waitedMs,
       ...(stream && { scheduled: stream.scheduled }),
     }
     const result = this.#overlap.train(round, attempt, ({ step, loss, ms, learningRate, gradientNorm }) => {
@@ -284,6 +304,14 @@ export class Rounds {
       })
     })
     return { result, start: start.drift === null ? { drift: null } : start }
+  }
+
+  /** Ends the steps ahead together with the team, and returns how long that took. */
+  async #windUp(exchange: StepExchange): Promise<number> {
+    const beganAt = this.parts.world.now()
+    exchange.windUp()
+    await this.#overlap.stepsAheadEnded()
+    return this.parts.world.now() - beganAt
   }
 
   /** Resolves once the trainer's latest result has been read. Steps ahead are discarded. */

@@ -53,13 +53,13 @@ export class StepExchanges {
     })
   }
 
-  /** Returns null if the round's steps are not shared. */
-  open(round: Assignment): StepExchange | null {
+  /** Returns null if the round's steps are not shared. @param waitedMs how much of its time the round has used already */
+  open(round: Assignment, waitedMs = 0): StepExchange | null {
     this.#current?.close()
     this.#current = null
     if (round.sharing === undefined) return null
     this.#hasRoom ||= this.parts.hasRoom?.() ?? true
-    this.#current = new StepExchange(round, round.sharing, this.parts, this.#hasRoom)
+    this.#current = new StepExchange(round, round.sharing, this.parts, this.#hasRoom, waitedMs)
     for (const [from, signal] of this.#signals) this.#current.hear(from, signal)
     return this.#current
   }
@@ -84,6 +84,7 @@ export class StepExchange {
   #hasLeft = false
   /** Whether the round is over. With overlap, the team goes on sharing the steps ahead. */
   #hasEnded = false
+  #isWindingUp = false
   readonly #observed = { steps: 0, ms: 0, corrupt: new Set<number>(), cosines: [] as number[][] }
 
   constructor(
@@ -91,11 +92,12 @@ export class StepExchange {
     private readonly sharing: Sharing,
     private readonly parts: ExchangeParts,
     private readonly hasRoom: boolean,
+    waitedMs: number,
   ) {
     this.#team = sharing.team
     this.#members = sharing.members.map(({ id }) => id)
     this.#others = this.#members.filter((id) => id !== parts.mesh.self)
-    this.#beganAt = parts.world.now()
+    this.#beganAt = parts.world.now() - waitedMs
     for (const { id, addresses } of sharing.members)
       if (addresses !== undefined) parts.mesh.call(id, addresses)
     if (!hasRoom) this.close()
@@ -114,7 +116,9 @@ export class StepExchange {
     const askedAt = world.now()
     const usualMs = this.#observed.ms / Math.max(1, this.#observed.steps)
     // Members decide before the exchange whether their time is up, so that all of them stop after the same step.
-    let isLast = !this.#hasEnded && !shouldContinue(this.round, this.#step, askedAt + usualMs - this.#beganAt)
+    let isLast = this.#hasEnded
+      ? this.#isWindingUp
+      : !shouldContinue(this.round, this.#step, askedAt + usualMs - this.#beganAt)
     if (this.#isOn) {
       await this.#within(this.sharing.waitMs, async () => {
         const [, heard] = await Promise.all([this.#scatter(gradient, isLast), this.#reduce(gradient)])
@@ -126,7 +130,21 @@ export class StepExchange {
     }
     if (this.#isOn) this.#done = this.#step
     else this.#break()
-    return isLast && !this.#hasEnded
+    if (isLast && this.#hasEnded) this.close()
+    return isLast
+  }
+
+  /**
+   * Makes the next step ahead the last for all members. A member that stopped by itself would leave the others in the
+   * middle of a step, and one step on their own gradients drives their momenta apart for a whole round.
+   */
+  windUp(): void {
+    this.#isWindingUp = true
+  }
+
+  /** Whether the team may share another step. */
+  get goesOn(): boolean {
+    return !this.#hasLeft && this.#step < this.#lastStep
   }
 
   /** Marks the end of the round, and returns what the leader should know about it. */

@@ -9,7 +9,7 @@ import type { Entry } from '../../protocol/core/ledger/entries.js'
 import type { WholeState } from '../../protocol/outer/fragments.js'
 import { nextSnapshot, type Snapshot } from '../../protocol/outer/snapshot.js'
 import type { OuterConfig } from '../../protocol/swarmfile/run-schema.js'
-import { type CodecName, codecNamed, codecsOf } from '../../protocol/vectors/codec.js'
+import { type CodecName, codecOf } from '../../protocol/vectors/codec.js'
 import { subtract } from '../../protocol/vectors/vector.js'
 import { decode, encode } from '../../protocol/wire/codec.js'
 import type { StoredReplica } from '../stages/stored-replica.js'
@@ -55,7 +55,7 @@ export async function replayed(
   const theta = await wholeOf(snapshot.outer.theta)
   const valuesOf = async ({ payload, codec }: Coded) => {
     const bytes = await payloads.get(payload)
-    return bytes && codecNamed(codecsOf({ codec, density }), codec).decode(bytes, theta.length)
+    return bytes && codecOf(codec, density).decode(bytes, theta.length)
   }
   const slots: Record<string, Float32Array> = {}
   for (const [name, slot] of Object.entries(snapshot.outer.slots)) slots[name] = await wholeOf(slot)

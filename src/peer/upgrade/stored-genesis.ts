@@ -8,7 +8,7 @@ import { allows } from '../../protocol/swarmfile/combinations.js'
 import { valuesBefore, withValues } from '../../protocol/swarmfile/fitted.js'
 import { type Genesis, parseGenesis } from '../../protocol/swarmfile/genesis.js'
 import type { OuterConfig, RunConfig } from '../../protocol/swarmfile/run-schema.js'
-import type { CodecName } from '../../protocol/vectors/codec.js'
+import type { GivenCodecName } from '../../protocol/vectors/codec.js'
 
 /** In a hierarchy, each cluster was a swarm, and reported to an upper swarm after some contributions. */
 export interface Hierarchy {
@@ -18,7 +18,7 @@ export interface Hierarchy {
   /** Whether progress that was not reported at a merge went into the next report. */
   readonly carry: boolean
   /** The codec and the optimizer of the reports. */
-  readonly codec: CodecName
+  readonly codec: GivenCodecName
   readonly outer: OuterConfig
 }
 

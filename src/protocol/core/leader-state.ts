@@ -27,6 +27,8 @@ export interface ReplicaProgress {
   readonly rewound?: { readonly to: Index; readonly at: number }
   /** The send time of the latest heartbeat that the replica answered. The leader's lease is computed from it. */
   readonly answeredBeatAt: number
+  /** The shortest time in which the replica has answered a heartbeat. */
+  readonly roundTripMs?: number
   /** When the replica's current streak of answered heartbeats began. It needs a long streak to become a voter. */
   readonly steadySince: number
   /** How many versions the replica's outer state lagged in its latest pulse; null if it has reported no state. */
@@ -179,7 +181,7 @@ export interface BenchmarkState {
   readonly isLinkPending?: boolean
   /** The member's download time. It is set only while the leader times the upload. */
   readonly downloadMs?: number
-  /** The earliest time at which a link benchmark may again replace the times measured in rounds, and the backoff. */
+  /** The earliest time at which a link that was slow in its rounds is tried again, and the backoff. */
   readonly retry?: { readonly at: number; readonly backoffMs: number }
 }
 

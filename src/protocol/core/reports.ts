@@ -257,7 +257,7 @@ export type Report =
   | { readonly type: 'stop-rule'; readonly stop: StopConfig }
   /** The recipe's settings as of ledger entry `index`, which lets views ignore outdated reports of a lagging peer. */
   | ({ readonly type: 'tuned'; readonly index: Index } & Tuned)
-  /** This worker's share of a single machine's batch, and the conversations in it. A share of 0 means standby. */
+  /** This worker's share of a single machine's batch, and the conversations in it, if batches are split. A share of 0 means standby. */
   | { readonly type: 'batch-share'; readonly share: number; readonly conversations: number }
   /** When the run will end, as far as its leader can tell. */
   | ({ readonly type: 'outlook' } & EndForecast)

@@ -53,6 +53,11 @@ export interface RoundPlan {
    * while it waits for its next round, and they count towards that round.
    */
   readonly ahead?: number
+  /**
+   * With a sparse codec, the share of the residual that the round subtracts from its base version. The model will move
+   * that way once the residuals of all workers are sent, so without it the worker would learn the same again.
+   */
+  readonly lookahead?: number
   /** For a user's training loop, the fraction of the run that is complete at the round's start and expected end. */
   readonly progress?: readonly [from: number, to: number]
 }

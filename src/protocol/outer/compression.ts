@@ -1,6 +1,6 @@
 // Chooses the codec for a worker's next contribution if the run leaves that to the worker: the most exact
 // codec whose transfer still fits behind the round's local steps.
-import { type CodecName, codecNames } from '../../base/codec-names.js'
+import { allCodecNames, type CodecName, codecNames } from '../../base/codec-names.js'
 
 /** The transfer of one of the worker's contributions, from publishing it to its verdict. */
 export interface Transfer {
@@ -48,7 +48,7 @@ export function chooseCodec({ bytes, roundMs, transfers, current }: CompressionF
   const rate = Math.max(...transfers.map((one) => one.bytes / Math.max(1, one.ms)))
   const allowed = codecNames.filter((name) => bytes.has(name))
   const msOf = (codec: CodecName): number => (bytes.get(codec) ?? 0) / rate
-  const isRise = (codec: CodecName): boolean => codecNames.indexOf(codec) < codecNames.indexOf(current)
+  const isRise = (codec: CodecName): boolean => allCodecNames.indexOf(codec) < allCodecNames.indexOf(current)
   const fits = (codec: CodecName): boolean =>
     msOf(codec) <= roundMs * (isRise(codec) ? maxShareToRise : maxShareOfRound)
   const codec = allowed.find(fits) ?? allowed[allowed.length - 1]

@@ -49,6 +49,10 @@ export type BulkName =
   | { readonly kind: 'theta'; readonly version: Version }
   /** A snapshot: the state of the ledger and the complete outer state at a version. */
   | { readonly kind: 'snapshot'; readonly version: Version }
+  /** A snapshot without its vectors. */
+  | { readonly kind: 'header'; readonly version: Version }
+  /** What a team head's averages have not sent yet, in four bits. */
+  | { readonly kind: 'residual' }
   /** A contribution's payload. */
   | { readonly kind: 'payload'; readonly hash: Hash }
   /** The run's corpus as 16-bit little-endian token ids, with the validation set at the end. */

@@ -1,11 +1,15 @@
 // Chooses the round length: short rounds keep the workers' models close together, while long rounds lose less time to
 // communication. Lengths and times are measured in steps of the fastest worker.
 
+import type { CodecName } from '../../base/codec-names.js'
 import { clamp } from '../../base/statistics.js'
+import { maxFullMesh } from '../core/ledger/limits.js'
 import type { Horizon } from '../outer/horizon.js'
 import { pacingOf } from '../outer/pacing.js'
+import { allows } from '../swarmfile/combinations.js'
 import { isExternal } from '../swarmfile/external.js'
 import { whitensAdapters } from './choices.js'
+import { chooseExchange, denseTransferShare, type Exchange, maxTransferShare } from './exchange.js'
 import { minSplitRounds } from './global-batch.js'
 import type { RunFacts } from './run-facts.js'
 import { independentWorkers } from './worker-weights.js'
@@ -52,15 +56,28 @@ export const runLengthInSteps = (horizon: Horizon | null, localSteps: number): n
 export const localStepsByEpochs = (length: number): number =>
   Math.min(defaultSteps, Math.ceil(length / minRoundsByEpochs))
 
+/** Overlap makes at least one step stale, which costs about as much as waiting for half of one. */
+const minWaitForOverlap = 0.5
+
 /**
- * Chooses the round length H. It is the shortest useful one, unless workers wait between rounds. With a wait of w steps
- * in a run of T, the progress per second is about H / (H + w) * T / (T + wastedRounds * H), which is largest at
- * H = sqrt(w T / wastedRounds).
+ * Whether workers train during their transfers. The founder has decided that for a split batch. In a crowd, keeping the
+ * data of each worker's steps ahead apart would cost the leader too much.
  */
-export function chooseRoundLength(facts: RunFacts): number {
-  const { run, workers, pause, horizon } = facts
+export function choosesOverlap(facts: RunFacts, codec?: CodecName): boolean {
+  const { run, workers, pause, horizon, links } = facts
+  const wait = Math.max(
+    pause + medianOverhead(facts),
+    ...(links?.clusters ?? []).map(({ overhead }) => overhead),
+  )
+  const pays = codec === 'sparse' || (workers.length > 1 && wait >= minWaitForOverlap)
+  const isPossible = workers.length <= maxFullMesh && horizon?.by !== 'versions' && !run.inner.split
+  return run.inner.overlap ?? (pays && isPossible && allows(run, 'overlap'))
+}
+
+/** Chooses the round length H, which is the shortest useful one unless transfers take long, and the codec if it matters. */
+export function chooseRounds(facts: RunFacts): Partial<Exchange> & Pick<Exchange, 'localSteps'> {
+  const { run, workers, horizon, pause, links } = facts
   const length = runLengthInSteps(horizon, defaultSteps)
-  const endsByVersions = horizon?.by === 'versions'
   const isAlone = independentWorkers(workers).length <= 1
   const usualFewest = workers.length <= 1 ? defaultSteps : minSteps
   const byEpochs =
@@ -68,63 +85,75 @@ export function chooseRoundLength(facts: RunFacts): number {
       ? Math.min(minSteps, Math.ceil(length / minFederatedRounds))
       : localStepsByEpochs(length)
   const fewest = horizon?.by === 'epochs' ? byEpochs : usualFewest
-  const shortest = endsByVersions ? defaultSteps : Math.round(clamp(length / enoughRounds, fewest, maxSteps))
-  if (run.inner.overlap && !isAlone && !endsByVersions) return roundLengthWithOverlap(facts, length, shortest)
-  if (run.inner.overlap && facts.commitsSlowly && !endsByVersions)
-    return Math.max(shortest, roundLengthOfSingleWorker(facts, length))
+  const shortest = Math.round(clamp(length / enoughRounds, fewest, maxSteps))
+  const waits = !choosesOverlap(facts) || (isAlone && !facts.commitsSlowly)
+  if (horizon?.by === 'versions' || (waits && !links))
+    return { localSteps: roundLengthWithWaits(facts, length, shortest) }
+  if (isAlone && !links) return { localSteps: Math.max(shortest, roundLengthOfSingleWorker(facts, length)) }
+  const usual = roundLengthWithOverlap(facts, length, shortest)
+  if (run.inner.split) return { localSteps: usual }
+  const chosen = links
+    ? chooseExchange(links, usual, length, (1 - (horizon?.done ?? 0)) * length)
+    : { localSteps: Math.max(usual, Math.ceil((pause + medianOverhead(facts)) / denseTransferShare)) }
+  return {
+    ...chosen,
+    localSteps: Math.min(chosen.localSteps, Math.max(usual, Math.ceil(length / minRoundsByEpochs))),
+  }
+}
+
+/** The median ignores a few slow links among fast ones. */
+const medianOverhead = ({ workers }: RunFacts): number =>
+  workers.map(({ overhead }) => overhead).sort((a, b) => a - b)[workers.length >> 1] ?? 0
+
+/**
+ * With a wait of w steps in a run of T, the progress per second is about H / (H + w) * T / (T + wastedRounds * H), which
+ * is largest at H = sqrt(w T / wastedRounds).
+ */
+function roundLengthWithWaits(facts: RunFacts, length: number, usual: number): number {
+  const { run, workers, pause, horizon } = facts
+  const endsByVersions = horizon?.by === 'versions'
+  const shortest = endsByVersions ? defaultSteps : usual
   // A single worker ignores timings, so that its seed alone determines the model. An external trainer is an exception,
   // because a GPU would then spend most of its time on the exchange.
   if (workers.length <= 1 && horizon?.by !== 'time' && !isExternal(run)) return shortest
-  // The median ignores a few slow links among fast ones.
-  const overhead = workers.map((one) => one.overhead).sort((a, b) => a - b)[workers.length >> 1] ?? 0
+  const overhead = medianOverhead(facts)
   // A busy machine causes pauses too, and must not prolong the run.
   if (endsByVersions)
     return Math.round(clamp(roundPerWait * overhead, shortest, maxGrowthByVersions * shortest))
   const wait = pause + overhead
   // A single worker has no outer momentum, and cannot drift from others. A team's failures last until its round ends.
-  const best = isAlone
-    ? Math.min(Math.sqrt(wait * length), workers.length > 1 ? wait / upkeepShare : Infinity)
-    : Math.min(roundPerWait * wait, Math.sqrt((wait * length) / wastedRounds))
+  const best =
+    independentWorkers(workers).length <= 1
+      ? Math.min(Math.sqrt(wait * length), workers.length > 1 ? wait / upkeepShare : Infinity)
+      : Math.min(roundPerWait * wait, Math.sqrt((wait * length) / wastedRounds))
   return Math.max(shortest, Math.floor(Math.min(best, length / minRounds)))
 }
 
-/**
- * Transfers may take at most this fraction of a round, so that they finish in time even if they are slower than usual.
- */
-export const maxTransferShare = 0.65
 /** Encoding and outer steps may take at most this fraction of a round, unless that would leave too few rounds. */
 const upkeepShare = 0.05
 /** With a split batch, rounds are also this much longer than a transfer needs, as transfers then rarely wait for each other. */
 const slack = 4
 
 /**
- * Chooses the round length for workers that train during transfers. Transfers cost no time then, so a round
- * only has to outlast them. Without a split batch, a link that is too slow even for the longest allowed round
- * is ignored, unless all links are.
+ * Chooses the round length for workers that train during transfers, from their processors' time. With a split batch, a
+ * round also has to outlast every transfer, because a worker whose link is too slow is put on standby.
  */
 function roundLengthWithOverlap(
-  { run, workers, pause, upkeep = 0, hasSlowHost, epochFactor = 1 }: RunFacts,
+  { run, workers, upkeep = 0, hasSlowHost, epochFactor = 1 }: RunFacts,
   length: number,
   usual: number,
 ): number {
-  const longest = length / minRoundsByEpochs
-  const transfers = workers.map(({ overhead, transfer = pause + overhead }) => transfer / maxTransferShare)
+  const transfers = Math.max(...workers.map(({ transfer = 0 }) => transfer / maxTransferShare))
+  // A GPU keeps training during encoding and outer steps, so a round only has to outlast them.
+  const needed = Math.max(transfers, hasSlowHost ? upkeep / maxTransferShare : 0)
   const steps = Math.max(
     // Workers with small batches drift apart sooner.
     run.inner.split ? Math.min(maxSteps, length / enoughRounds) : usual,
     Math.min(
-      Math.max(
-        minSteps,
-        upkeep / upkeepShare,
-        ...(run.inner.split ? transfers : []).map((one) => slack * one),
-      ),
+      Math.max(minSteps, upkeep / upkeepShare, slack * transfers),
       length / epochFactor / minSplitRounds(independentWorkers(workers).length, whitensAdapters(run)),
     ),
-    Math.min(longest, ...transfers),
-    // A GPU keeps training during encoding and outer steps, so a round only has to outlast them.
-    hasSlowHost ? Math.min(longest, upkeep / maxTransferShare) : 0,
-    // With a split batch every link counts, because a worker whose link is too slow is put on standby.
-    ...transfers.map((needed) => (run.inner.split || needed <= longest ? Math.min(longest, needed) : 0)),
+    Math.min(length / minRoundsByEpochs, needed),
   )
   return Math.ceil(steps)
 }

@@ -1,6 +1,7 @@
 // What the leader knows when it tunes a run.
 
 import type { Horizon } from '../outer/horizon.js'
+import type { Links } from './exchange.js'
 import type { ModelFacts } from './plan.js'
 import type { TeamChoice } from './shared-steps.js'
 import type { WorkerMeasurement } from './worker-weights.js'
@@ -15,6 +16,8 @@ export interface RunFacts extends ModelFacts {
   readonly commitsSlowly?: boolean
   /** The time between rounds that every worker loses, in steps of the fastest worker. */
   readonly pause: number
+  /** Set if the links may decide the codec. */
+  readonly links?: Links
   /** The CPU time that a replica spends per round on encoding and outer steps, in steps of the fastest worker. */
   readonly upkeep?: number
   /** Whether the leader trains on a GPU whose host may need longer for `upkeep` than a round lasts. */

@@ -1,6 +1,6 @@
 // Divides a batch among the machines of a team, and decides whether averaging their gradients in every step pays.
 //
-// Machines that take their own steps drift apart, so n of them learn only as much as about n^0.7. With shared steps they
+// Machines that take their own steps drift apart, so n of them learn only as much as about n^0.5. With shared steps they
 // learn like one machine with a larger batch, but wait for the exchange and for each other, and each repeats the update.
 
 import { sum } from '../../base/statistics.js'
@@ -44,19 +44,13 @@ export interface Division {
   speedup(exchangeMs: number): number
 }
 
-/** Rounds are longer if they cross the links between clusters, so machines drift further. */
-const driftPowers = { oneCluster: 0.7, several: 0.6 }
+const driftPower = 0.5
 /** A shared step may take this much longer than the fastest machine needs, if others then read more rows. */
 const stretches = [1.01, 1.1, 1.25]
 const wholeBatch = { share: 1, cost: 1 }
 
 /** Returns null if fewer than two machines can keep step with each other. */
-export function divideBatch(
-  machines: readonly Sharer[],
-  run: RunConfig,
-  spansClusters: boolean,
-): Division | null {
-  const driftPower = driftPowers[spansClusters ? 'several' : 'oneCluster']
+export function divideBatch(machines: readonly Sharer[], run: RunConfig): Division | null {
   const fastestMs = Math.min(...machines.map(({ stepMs }) => stepMs))
   const divisions = stretches.flatMap((stretch) => {
     const batches = machines.map(({ stepMs, batch = wholeBatch }) =>

@@ -8,16 +8,23 @@ import { hasWindows, pacingOf } from '../outer/pacing.js'
 import { isPrivate } from '../swarmfile/private.js'
 import { recipeChooses, whitensAdapters } from './choices.js'
 import { decayShare } from './decay.js'
+import { type Exchange, overheadWith } from './exchange.js'
 import { epochFactorFor, minSequentialSteps, minSplitRounds } from './global-batch.js'
 import { kindOf } from './kinds.js'
 import { innerRate } from './plan.js'
-import { chooseRoundLength, localStepsByEpochs, minValidations, runLengthInSteps } from './round-length.js'
+import {
+  chooseRounds,
+  choosesOverlap,
+  localStepsByEpochs,
+  minValidations,
+  runLengthInSteps,
+} from './round-length.js'
 import type { RunFacts } from './run-facts.js'
 import type { TeamChoice } from './shared-steps.js'
 import { batchesOf, effectiveMachines, independentWorkers, stepShares } from './worker-weights.js'
 
 /** The hyperparameters that are currently in force, including those that the user has set. */
-export interface Tuning {
+export interface Tuning extends Pick<Exchange, 'standby' | 'needReplicas'> {
   /** N: contributions per momentum update. */
   readonly bufferSize: number
   /** The number of training machines. It is present only if teams make it exceed the contributions per round. */
@@ -36,13 +43,26 @@ export interface Tuning {
   readonly epochFactor?: number
   /** The codec for what crosses the network in each round, if the run leaves that to the recipe. */
   readonly codec?: CodecName
+  /** Set if workers train during their transfers, although the run leaves that open. */
+  readonly overlaps?: true
   /** Whether the machines of each cluster share their steps, once that is decided. */
   readonly teams?: readonly TeamChoice[]
 }
 
 export function tuningFor(facts: RunFacts): Tuning {
-  const { run, workers, horizon, contributions = workers.length, teams = [] } = facts
-  const localSteps = recipeChooses(run, 'localSteps') ? chooseRoundLength(facts) : run.localSteps
+  const { run, horizon, links, contributions = facts.workers.length, teams = [] } = facts
+  const {
+    localSteps,
+    codec = denseCodecFor(facts),
+    ...clusters
+  }: ReturnType<typeof chooseRounds> = recipeChooses(run, 'localSteps')
+    ? chooseRounds(facts)
+    : { localSteps: run.localSteps }
+  const overlaps = choosesOverlap(facts, codec)
+  const workers = facts.workers.map(({ overhead, ...one }) => ({
+    ...{ ...one, overlaps },
+    overhead: links ? overheadWith(codec, overhead, links) : overhead,
+  }))
   const length = runLengthInSteps(horizon, localSteps)
   const machines = effectiveMachines(stepShares(workers, localSteps))
   const bufferSize = recipeChooses(run, 'outer.bufferSize')
@@ -52,7 +72,7 @@ export function tuningFor(facts: RunFacts): Tuning {
   const epochFactor = run.inner.split ? nextEpochFactor(facts, length, localSteps) : 1
   const splitTuning = isSplit ? tuneForSplitBatch(facts, length, epochFactor) : null
   const models = effectiveMachines(stepShares(independentWorkers(workers), localSteps))
-  const outer = splitTuning?.outer ?? chooseOuterStep(models)
+  const outer = splitTuning?.outer ?? chooseOuterStep(models, codec)
   return {
     bufferSize,
     ...(contributions < workers.length && { machines: workers.length }),
@@ -63,7 +83,9 @@ export function tuningFor(facts: RunFacts): Tuning {
     ...(splitTuning && { split: splitTuning.split }),
     ...(epochFactor > 1 && { epochFactor }),
     validateEvery: validateEvery(facts, bufferSize, localSteps),
-    ...(run.compression.codec === 'auto' && hasWindows(pacingOf(run)) && { codec: codecFor(facts) }),
+    ...(run.compression.codec === 'auto' && hasWindows(pacingOf(run)) && { codec }),
+    ...(run.inner.overlap === undefined && overlaps && { overlaps }),
+    ...clusters,
     ...(teams.length > 0 && { teams }),
   }
 }
@@ -72,7 +94,7 @@ export function tuningFor(facts: RunFacts): Tuning {
  * Several models learn as much from updates of two bits as from four, and a slow link then allows shorter rounds. A
  * single model can make its rounds as long as it likes. Adapters and sites have too few rounds to send the errors later.
  */
-const codecFor = ({ run, workers }: RunFacts): CodecName =>
+const denseCodecFor = ({ run, workers }: RunFacts): CodecName =>
   independentWorkers(workers).length > 1 && run.adapter === undefined && !isPrivate(run) ? 'int2' : 'int4'
 
 /**
@@ -96,12 +118,21 @@ function nextEpochFactor(
 
 /**
  * Chooses the outer learning rate and momentum. The mean of more machines is less noisy, so it tolerates more momentum.
- * A single machine gets rate 1 and no momentum, which adopts its parameters unchanged.
+ * A single machine gets rate 1 and no momentum, which adopts its parameters unchanged. Sparse updates are late already,
+ * so a higher rate replaces most of their momentum.
  */
-function chooseOuterStep(machines: number): { rate: number; momentum: number } {
+function chooseOuterStep(machines: number, codec?: CodecName): { rate: number; momentum: number } {
   const together = 1 - 1 / machines
-  return { rate: toTwoDigits(1 - 0.2 * together), momentum: toTwoDigits(0.72 * together) }
+  const [rate, momentum] = codec === 'sparse' ? [0.7, 0.25] : [-0.2, 0.72]
+  return { rate: toTwoDigits(1 + rate * together), momentum: toTwoDigits(momentum * together) }
 }
+
+/** The share of another worker's residual that a worker's own predicts. */
+const residualAgreement = 0.13
+
+/** How far the model will move along the residual of a worker or team with this weight, once all residuals are sent. */
+export const lookaheadFor = ({ outerRate, momentum }: Tuning, weight: number): number =>
+  toTwoDigits(Math.min(1, (outerRate / (1 - momentum)) * (weight + residualAgreement * (1 - weight))))
 
 /** From an outer learning rate of 2 on, the model would diverge in the directions on which all workers agree. */
 const maxOuterRate = 1.6

@@ -35,7 +35,8 @@ export const minTrainingShare = 0.25
 export const stepShares = (workers: readonly WorkerMeasurement[], steps: number): number[] =>
   workers.map(({ speed, overhead, overlaps, batch = 1 }) => {
     const busy = 1 - overhead / steps
-    return busy < minTrainingShare ? 0 : speed * batch * (overlaps ? 1 : busy)
+    // With overlap, a contribution may be half a round late.
+    return busy + (overlaps ? 0.5 : 0) < minTrainingShare ? 0 : speed * batch * (overlaps ? 1 : busy)
   })
 
 /** Returns the number of full batches that each worker reads while the fastest worker takes one step. */

@@ -185,7 +185,7 @@ export const dataSchema = z.strictObject({
   shards: count
     .default(8)
     .describe(
-      'Number of shards that the dataset is split into. It is fixed for the run. Without the recipe it must be at least the number of workers expected.',
+      'Number of shards that the dataset is split into. It is fixed for the run. The recipe takes one for up to 16 million tokens. Without the recipe it must be at least the number of workers expected.',
     ),
   sampling: z
     .enum(['behind', 'size'])

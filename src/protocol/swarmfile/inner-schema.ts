@@ -49,7 +49,7 @@ export const innerSchema = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      "Whether to overlap communication with training: a worker keeps training while its contribution is in transit, and adds the others' progress when it arrives. It needs the recipe's timed rounds, and room for two more copies of the parameters, which a large model keeps on disk. The recipe turns it on for adapters, and for models of 17M parameters or more.",
+      "Whether to overlap communication with training: a worker keeps training while its contribution is in transit, and adds the others' progress when it arrives. It needs the recipe's timed rounds, and room for two more copies of the parameters, which a large model keeps on disk. The recipe turns it on for adapters, for models of 17M parameters or more, and for up to 16 workers that would wait for half a step or more, unless versions end the run.",
     ),
   shareSteps: z
     .boolean()

@@ -6,7 +6,7 @@
 // Entries are stored, so a new field has to be optional.
 
 import * as z from 'zod'
-import { codecNames } from '../../base/codec-names.js'
+import { allCodecNames } from '../../base/codec-names.js'
 import { type Broadcast, deltasKept } from '../core/ledger/broadcast.js'
 import { maxReturnedIntervals, maxTeam } from '../core/ledger/limits.js'
 import type { UpdateSize } from '../core/ledger/manifest.js'
@@ -60,6 +60,7 @@ const roundPlanSchema = exactly<RoundPlan>()(
       .strictObject({ beta1: rate.lt(1).optional(), beta2: rate.lt(1), weightDecay: rate.optional() })
       .optional(),
     ahead: index.optional(),
+    lookahead: rate.optional(),
     progress: z
       .tuple([rate.max(1), rate.max(1)])
       .readonly()
@@ -73,7 +74,7 @@ const planSchema = roundPlanSchema.extend({
   /** The grace window that waits for this round; absent if the round takes longer, or the pacing has no windows. */
   window: whole.optional(),
   /** The codec of the contribution, or of a team's average, if the recipe chooses it. */
-  codec: z.enum(codecNames).optional(),
+  codec: z.enum(allCodecNames).optional(),
   /** Set if the site is to validate the version that the round starts from. */
   validates: z.literal(true).optional(),
 })
@@ -89,7 +90,10 @@ export const tuningSchema = exactly<Tuning>()(
     validateEvery: index,
     split: z.strictObject({ globalBatch: rate, weightDecay: rate }).optional(),
     epochFactor: rate.min(1).optional(),
-    codec: z.enum(codecNames).optional(),
+    codec: z.enum(allCodecNames).optional(),
+    standby: z.array(name).readonly().optional(),
+    needReplicas: z.array(name).readonly().optional(),
+    overlaps: z.literal(true).optional(),
     teams: z
       .array(z.strictObject({ cluster: name, choice: z.enum(stepChoices) }))
       .readonly()
@@ -98,7 +102,7 @@ export const tuningSchema = exactly<Tuning>()(
 )
 
 const deltasSchema = z
-  .array(z.strictObject({ payload: hashSchema, codec: z.enum(codecNames) }))
+  .array(z.strictObject({ payload: hashSchema, codec: z.enum(allCodecNames) }))
   .max(deltasKept)
   .readonly()
 const broadcastSchema = exactly<Broadcast>()(
@@ -265,7 +269,7 @@ const entrySchemas = [
     ...appliedRoundSchema.shape,
     payload: hashSchema,
     /** How the payload is encoded. */
-    codec: z.enum(codecNames),
+    codec: z.enum(allCodecNames),
     /** The fragment of the parameters that the payload covers; absent if it covers all parameters. */
     fragment: whole.optional(),
     /** The version that this entry produces. */

@@ -1,7 +1,7 @@
 // The schema of a contribution's manifest, used in messages and entries.
 
 import * as z from 'zod'
-import { codecNames } from '../../base/codec-names.js'
+import { allCodecNames } from '../../base/codec-names.js'
 import { MAX_CHUNKS } from '../../base/content.js'
 import { maxTeam } from '../core/ledger/limits.js'
 import type { Manifest } from '../core/ledger/manifest.js'
@@ -32,7 +32,7 @@ export const manifestSchema = exactly<Manifest>()(
   z.strictObject({
     ...round,
     base: whole,
-    codec: z.enum(codecNames),
+    codec: z.enum(allCodecNames),
     fragment: whole.optional(),
     payload: hashSchema,
     bytes: z.int().positive(),

@@ -33,6 +33,8 @@ export const bulkNameSchema = exactly<BulkName>()(
   z.discriminatedUnion('kind', [
     z.strictObject({ kind: z.literal('theta'), version: whole }),
     z.strictObject({ kind: z.literal('snapshot'), version: whole }),
+    z.strictObject({ kind: z.literal('header'), version: whole }),
+    z.strictObject({ kind: z.literal('residual') }),
     z.strictObject({ kind: z.literal('payload'), hash: hashSchema }),
     z.strictObject({ kind: z.literal('corpus') }),
     z.strictObject({ kind: z.literal('held-out') }),

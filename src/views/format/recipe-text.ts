@@ -45,6 +45,7 @@ export const sharingTexts = (teams: readonly TeamChoice[] = []): string[] =>
 export function batchShareText({ share, conversations }: RecordOf<'batch-share'>): string {
   if (share === 0)
     return 'is on standby: this machine would not speed up the run, which has enough machines for its dataset, or ones with much faster steps or links. It is measured again regularly, and trains once it would help or others leave'
+  if (conversations === 0) return 'trains again, as it would now speed up the run'
   const size = Number(conversations.toPrecision(2))
   return `trains on about ${size} conversation${size === 1 ? '' : 's'} a step, ${share === 1 ? 'a whole batch' : 'its share of the global batch'}`
 }

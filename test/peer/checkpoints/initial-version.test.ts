@@ -1,7 +1,9 @@
 // Predicting a download from the run's initial parameters, so that matching chunks need not be transferred.
+
 import assert from 'node:assert/strict'
 import { sha256 } from '../../../src/base/node/sha256.js'
 import { InitialVersion } from '../../../src/peer/checkpoints/initial-version.js'
+import { headerOf } from '../../../src/peer/runtime/contents.js'
 import { emptyLedger } from '../../../src/protocol/core/ledger/ledger.js'
 import { firstSnapshot } from '../../../src/protocol/outer/snapshot.js'
 import { bytesUnder } from '../../../src/protocol/vectors/vector.js'
@@ -25,6 +27,15 @@ describe('The first version of a run', () => {
     const made = Buffer.concat(await Promise.all(cuts.slice(1).map((end, i) => read(cuts[i], end))))
     const header = snapshot.length - 3 * theta.byteLength
     assert.ok(header > 0 && Buffer.compare(made.subarray(header), snapshot.subarray(header)) === 0)
+  })
+
+  it('is predicted whole, once its header has been fetched', async () => {
+    const snapshot = encodeSnapshot(firstSnapshot(theta, emptyLedger([1], alice), { outer }, sha256))
+    const header = (await headerOf(snapshot)) ?? assert.fail()
+    const { deltaBase } = await first.deltaBase({ kind: 'snapshot', version: 0 }, async () => header)
+    assert.ok(typeof deltaBase === 'function' && header.length < 4_000)
+    const { read } = deltaBase(snapshot.length)
+    assert.ok(Buffer.concat([await read(0, 5), await read(5, snapshot.length)]).equals(snapshot))
   })
 
   it('is not computed for other versions, other content or a tiny model', async () => {

@@ -28,11 +28,18 @@ async function afterStepsAhead() {
   }
   const time = { begin: () => {}, stepped: () => {}, roundDone: () => {} }
   const overlap = new Overlap({ train }, time, { now: () => 0, yieldToEventLoop: turn })
-  const round = async (theta: number, position: number) => {
+  const round = async (theta: number, position: number, unsent?: Float32Array) => {
     const plan = { intervals: [{ position, steps: 5 }], rates: { from: 1, to: 1, warmed: 0 }, ahead: 2 }
     const reported: number[] = []
     const { gradient, meanLoss, aheadMs } = await overlap.train(
-      { theta: Float32Array.of(theta), shard: 0, position, steps: 3, plan },
+      {
+        theta: Float32Array.of(theta),
+        shard: 0,
+        position,
+        steps: 3,
+        plan: { ...plan, lookahead: 0.5 },
+        unsent,
+      },
       { aborted: false },
       ({ step }) => reported.push(step),
     )
@@ -50,6 +57,12 @@ describe('Steps ahead', () => {
   it("are added to the next round's base version and to its contribution", async () => {
     const { round } = await afterStepsAhead()
     assert.deepEqual(await round(50, 3), { from: 50 - 3 - 4, moved: 3 + 4 + 5, meanLoss: 4, aheadMs: 20 })
+  })
+
+  it('begin with a share of the residual, which is not contributed again', async () => {
+    const { round } = await afterStepsAhead()
+    const { from, moved } = await round(50, 3, Float32Array.of(8))
+    assert.deepEqual({ from, moved }, { from: 50 - 3 - 4 - 0.5 * 8, moved: 3 + 4 + 5 })
   })
 
   it('are discarded if the next round has other data', async () => {

@@ -21,6 +21,7 @@ import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { outerOptions } from './made.js'
 
 const run = runSchema.parse({ recipe: 'auto', inner: { method: 'muon' } })
+const waiting = { ...run, inner: { ...run.inner, overlap: false } }
 const equal = (count: number, overhead = 0) => Array.from({ length: count }, () => ({ speed: 1, overhead }))
 /** A run in which the fastest worker takes this many steps. */
 const lasting = (steps: number) => ({ by: 'time', done: 0, perRound: 30 / steps }) as const
@@ -136,18 +137,27 @@ describe('The recipe', () => {
   it('lengthens rounds if most links are slow, but not for one slow link among fast ones', () => {
     const steps = (far: number, near: number) =>
       chosen({ workers: [...equal(near), ...equal(far, 10)] }).localSteps
-    assert.deepEqual([steps(0, 3), steps(1, 3), steps(2, 1)], [10, 10, 31])
+    assert.deepEqual([steps(0, 3), steps(1, 3), steps(2, 1)], [10, 10, 20])
   })
 
   it('lengthens rounds if the pauses between them are long, unless the run ends after a number of versions', () => {
     const counted = { by: 'versions', done: 0, perRound: 0.02 } as const
-    assert.equal(chosen({ workers: equal(3), pause: 10 }).localSteps, 31)
+    assert.equal(chosen({ workers: equal(3), pause: 10 }).localSteps, 20)
+    assert.equal(chosen({ run: waiting, workers: equal(3), pause: 10 }).localSteps, 31)
     assert.equal(chosen({ workers: equal(3), pause: 10, horizon: counted }).localSteps, 30)
   })
 
-  it('leaves a short run enough rounds for the outer momentum, even if the pauses are long', () => {
+  it('overlaps transfers with training if workers would wait for half a step, except in a crowd', () => {
+    const overlaps = (workers: number, pause: number) => chosen({ workers: equal(workers), pause }).overlaps
+    assert.deepEqual(
+      [overlaps(3, 0.4), overlaps(3, 0.5), overlaps(1, 5), overlaps(17, 5)],
+      [undefined, true, undefined, undefined],
+    )
+  })
+
+  it('leaves a short run enough rounds for the outer momentum, even if workers wait for long', () => {
     const rounds = (steps: number) =>
-      steps / chosen({ workers: equal(8), pause: 6, horizon: lasting(steps) }).localSteps
+      steps / chosen({ run: waiting, workers: equal(8), pause: 6, horizon: lasting(steps) }).localSteps
     assert.deepEqual([600, 1000, 4000].map(rounds).map(Math.round), [33, 42, 111])
   })
 

@@ -62,6 +62,25 @@ describe('Shared steps', () => {
     assert.ok(bufferSize === 2 && momentum > 0.2 && momentum < 0.4, `${bufferSize}, ${momentum}`)
   })
 
+  it('include the step that is under way when the next round arrives', async () => {
+    const { swarm, rounds } = cluster({ inner: { ...inner, overlap: true } }, { devices: twoClusters })
+    await swarm.run(10_000)
+    const counts = { taken: 0, shared: 0 }
+    const [{ task }, { id, memory }] = [swarm, swarm.peer('peer-3')]
+    const [train, hear] = [task.train.bind(task), memory!.mesh.hearStep]
+    task.train = (...request) => {
+      counts.taken += Number(request[3] === id)
+      return train(...request)
+    }
+    memory!.mesh.hearStep = (from, message) => {
+      counts.shared += Number(message.type === 'mean')
+      hear(from, message)
+    }
+    await swarm.run(30_000)
+    assert.ok(rounds().at(-1)?.plan?.ahead && counts.taken > 150)
+    assert.ok(Math.abs(counts.taken - counts.shared) <= 1, JSON.stringify(counts))
+  })
+
   it('leave a far slower machine to its own steps', async () => {
     const devices = [...equalDevices(3), { name: 'snail', cluster: 'lake', secondsPerStep: 1 }]
     const { swarm, rounds, finished } = cluster({}, { devices })
@@ -151,7 +170,7 @@ describe('Shared steps', () => {
 
   it('resume once the network has recovered', async () => {
     const { swarm, choices, finished } = cluster({ stop: { steps: 10_000 } })
-    swarm.clock.after(20_000, () => (swarm.network.model = { ...quietNetwork, latencyMs: 50 }))
+    swarm.clock.after(20_000, () => (swarm.network.model = { ...quietNetwork, latencyMs: 80 }))
     swarm.clock.after(40_000, () => (swarm.network.model = quietNetwork))
     await finished()
     assert.deepEqual(choices(), ['shared', 'slow-network', 'shared'])

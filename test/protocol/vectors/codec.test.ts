@@ -67,6 +67,7 @@ const lossy: readonly (readonly [string, Codec])[] = [
   ['bf16', codecs.bf16],
   ['int8', codecs.int8],
   ['int4', codecs.int4],
+  ['sparse', codecs.sparse],
   ...[1 / 4096, 1 / 32, 0.3, 1].map((density) => [`topk at ${density}`, topk(density)] as const),
 ]
 
@@ -141,7 +142,7 @@ describe('A codec', () => {
     assert.deepEqual([...codecsOf({ codec: 'int8', density: 0.1 }).keys()], ['int8'])
     assert.deepEqual(
       [...codecsOf({ codec: 'auto', density: 0.1 }).keys()],
-      ['fp32', 'bf16', 'int8', 'int4', 'int2', 'topk'],
+      ['fp32', 'bf16', 'int8', 'int4', 'int2', 'sparse', 'topk'],
     )
   })
 })

@@ -34,9 +34,13 @@ export function reportTuned(ctx: StepContext): void {
 /** Handles a change of this worker's batch share. It takes effect once, although the entry may arrive several times. */
 export function onBatchShare(ctx: StepContext, { index, batch: { share } }: EntryOf<'split'>): void {
   const { worker, setup } = ctx.state
-  if (index <= (worker.splitAt ?? 0) || setup.splitting === undefined) return
+  if (index <= (worker.splitAt ?? 0)) return
   changeWorker(ctx, { splitAt: index })
-  report(ctx, { type: 'batch-share', share, conversations: share * setup.splitting.conversations })
-  if (worker.now.phase === 'training' && isCutShort(worker.now.assignment, { splitAt: index }))
+  report(ctx, { type: 'batch-share', share, conversations: share * (setup.splitting?.conversations ?? 0) })
+  if (
+    setup.splitting !== undefined &&
+    worker.now.phase === 'training' &&
+    isCutShort(worker.now.assignment, { splitAt: index })
+  )
     emit(ctx, { type: 'cut-round-short' })
 }

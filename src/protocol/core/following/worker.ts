@@ -395,8 +395,7 @@ export function stopTraining(ctx: StepContext): void {
   dropRound(ctx)
   pauseApart(ctx)
   // Even an idle worker may be training between two rounds, or running a benchmark.
-  const { overlap, split } = ctx.state.setup.run.inner
-  if (overlap || split) emit(ctx, { type: 'abort-training' })
+  if (ctx.state.setup.run.recipe !== undefined) emit(ctx, { type: 'abort-training' })
 }
 
 /** Stops all work. Durable contributions stay on disk. */

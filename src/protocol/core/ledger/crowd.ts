@@ -1,12 +1,11 @@
 // When a swarm becomes a crowd, which avoids all-to-all communication, and how many clusters it may have.
+
 import type { PeerId } from '../../../base/ids.js'
 import { allVoters } from './configuration.js'
 import { type LedgerState, presentMembers } from './ledger.js'
+import { maxFullMesh } from './limits.js'
 
-export { maxMembers, maxTeam } from './limits.js'
-
-/** The largest swarm that is not a crowd. Its peers all connect to each other and hear each other's assignments. */
-export const maxFullMesh = 16
+export { maxFullMesh, maxMembers, maxTeam } from './limits.js'
 
 export const isCrowd = (ledger: LedgerState): boolean => presentMembers(ledger).length > maxFullMesh
 

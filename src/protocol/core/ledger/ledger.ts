@@ -22,6 +22,7 @@ import {
 } from '../../inner/round-plan.js'
 import type { Cursor } from '../../inner/token-stream.js'
 import type { SiteWork } from '../../outer/site-shares.js'
+import type { RunConfig } from '../../swarmfile/run-schema.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import type { Best } from './best.js'
 import type { Assignment, InvitationUsed, Role, SiteLoss, TuneEntry, Verdict } from './entries.js'
@@ -281,6 +282,10 @@ export function commitsOverNetwork(ledger: LedgerState): boolean {
   const workers = presentWorkers(ledger)
   return workers.length > 1 || ledger.configuration.voters.some((voter) => voter !== workers[0]?.id)
 }
+
+/** Whether workers train during their transfers, by the run's setting or else by the recipe's choice. */
+export const hasOverlap = ({ tuned }: LedgerState, { inner }: RunConfig): boolean =>
+  inner.overlap ?? tuned?.tuning.overlaps === true
 
 /** The most steps that one member has taken. */
 export const mostSteps = ({ members }: LedgerState): number => mostStepsOf(members)

@@ -28,8 +28,8 @@ export interface EncodeRequest {
   readonly gradient: Vector | PayloadSum
   /** The compression error of earlier rounds, which is added to the pseudo-gradient, or null if there is none. */
   readonly residual: Vector | null
-  /** The buffer for the new residual. By default a new array is allocated. */
-  readonly into?: WritableVector
+  /** The buffer for the new residual. By default a new array is allocated, and null discards it. */
+  readonly into?: WritableVector | null
   readonly codec: CodecName
   /** The fragment to send; everything by default. */
   readonly fragment?: Fragment
@@ -75,7 +75,7 @@ export async function encode(request: EncodeRequest, host: JobHost): Promise<Enc
         }
         after?.set(whole, from)
       })
-    await overSlices(host, inputs, { after: into }, encodeSlice, range)
+    await overSlices(host, inputs, { after: into ?? undefined }, encodeSlice, range)
   }
   if (!Number.isFinite(squares))
     throw new Error('the pseudo-gradient is too large to be encoded; it is not sent')

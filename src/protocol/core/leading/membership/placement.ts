@@ -26,7 +26,8 @@ export function bestPlaced<One extends Placeable>(
   const chosen = members.filter(({ id }) => id === leader.id)
   const rankOf = ({ cluster }: One): number => {
     const chosenInCluster = chosen.filter((one) => one.cluster === cluster).length
-    if (isEven) return chosenInCluster
+    // Clusters that train have to get every update anyway.
+    if (isEven) return chosenInCluster + (proposed.tuned?.tuning.standby?.includes(cluster) ? 0.5 : 0)
     if (cluster === leader.cluster) return chosenInCluster < largestVoterSet(count) / 2 ? 0 : 2
     return chosenInCluster === 0 ? 1 : 2
   }

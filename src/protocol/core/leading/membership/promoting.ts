@@ -11,6 +11,7 @@ import { delegateOf, isNeededToValidate } from '../../validation/delegating.js'
 import { assessCandidate } from '../raft/configuring.js'
 import { mayPropose, propose } from '../raft/proposals.js'
 import { isGathered } from '../scheduling/gathering.js'
+import { fitsLinks } from '../scheduling/links.js'
 import { fullBatchSpeed } from '../scheduling/round-times.js'
 import { bestPlaced, type Placeable } from './placement.js'
 import { mayFetchSnapshot } from './quick-join.js'
@@ -29,12 +30,31 @@ function mayAddReplica(ctx: StepContext, cluster: string, replicas: readonly Mem
 }
 
 /**
+ * Whether a cluster gets a replica beyond `run.replicas`, so that it can apply sparse updates. A snapshot of version 0 costs
+ * nothing if that comes from the seed. Later ones have to be worth their download.
+ */
+function needsOwnReplica(
+  { state: { lead, setup } }: StepContext,
+  cluster: string,
+  replicas: readonly Member[],
+): boolean {
+  if (lead === null || countInCluster(replicas, cluster) > 0) return false
+  const { version, tuned } = lead.proposed
+  const isFree = version === 0 && setup.run.warmStart === undefined
+  return (
+    (isFree || tuned?.tuning.needReplicas?.includes(cluster) === true) && fitsLinks(lead.proposed, setup.run)
+  )
+}
+
+/**
  * Whether a member may become a replica, because a slot is free or it is better placed than a current replica. In the
  * second case, the run has one replica too many until the old one is demoted.
  */
 export function hasReplicaSlotFor(ctx: StepContext, member: Placeable, replicas: readonly Member[]): boolean {
   const { lead, setup } = ctx.state
-  if (lead === null || !mayAddReplica(ctx, member.cluster, replicas)) return false
+  if (lead === null) return false
+  if (needsOwnReplica(ctx, member.cluster, replicas)) return true
+  if (!mayAddReplica(ctx, member.cluster, replicas)) return false
   if (replicas.length < setup.run.replicas) return true
   return (
     setup.run.outer.aggregate === true &&
@@ -74,7 +94,9 @@ export function promoteIfDue(ctx: StepContext): void {
     ? bestPlaced(lead, setup.self, [...replicas, ...eligible], setup.run.replicas)
     : eligible
   const next =
-    wanted.find((member) => !member.replica) ?? (aggregate ? replicaToDemote(ctx, wanted) : undefined)
+    wanted.find((member) => !member.replica) ??
+    eligible.find(({ cluster }) => needsOwnReplica(ctx, cluster, replicas)) ??
+    (aggregate ? replicaToDemote(ctx, wanted) : undefined)
   if (next !== undefined) toggleReplica(ctx, next)
 }
 
@@ -90,19 +112,25 @@ function toggleReplica(ctx: StepContext, member: Member): void {
 
 /**
  * Finds a surplus replica without a vote, once all wanted replicas have caught up. Holders and the validator are never
- * demoted, as they need the outer state. Nor is the founder, because users look for the run in its folder.
+ * demoted, as they need the outer state. Nor is the founder, because users look for the run in its folder, nor a
+ * cluster's only replica if sparse updates may need it.
  */
 function replicaToDemote(ctx: StepContext, wanted: readonly Member[]): Member | undefined {
   const { lead, setup } = ctx.state
   if (lead === null || !wanted.every((one) => one.id === setup.self.id || assessCandidate(ctx, one).proved))
     return undefined
-  const staysReplica = ({ id, name, role }: Member) =>
+  const replicas = presentReplicas(lead.proposed)
+  const { standby = [], needReplicas = [] } = lead.proposed.tuned?.tuning ?? {}
+  const staysReplica = ({ id, name, role, cluster }: Member) =>
+    (countInCluster(replicas, cluster) === 1 &&
+      (!standby.includes(cluster) || needReplicas.includes(cluster)) &&
+      fitsLinks(lead.proposed, setup.run)) ||
     isVoter(lead.proposed.configuration, id) ||
     role === 'holder' ||
     name === setup.run.validation.by ||
     id === delegateOf(ctx.state) ||
     id === setup.founder
-  return presentReplicas(lead.proposed).find((one) => !wanted.includes(one) && !staysReplica(one))
+  return replicas.find((one) => !wanted.includes(one) && !staysReplica(one))
 }
 
 type Applicant = Omit<AdmitEntry, 'kind' | 'peer' | 'replica'>

@@ -161,6 +161,7 @@ export function notePulse(ctx: StepContext, from: PeerId, { beat, held }: Pulse)
   const hasMissedBeats = beat - known.answeredBeatAt > 3 * heartbeatMs
   changeProgress(ctx, from, {
     answeredBeatAt: beat,
+    roundTripMs: Math.min(known.roundTripMs ?? Infinity, ctx.at - beat),
     versionsBehind: held === null ? null : lead.proposed.version - held.version,
     ...(hasMissedBeats && { steadySince: ctx.at }),
   })

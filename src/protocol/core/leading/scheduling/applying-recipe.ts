@@ -14,9 +14,10 @@ import { costsOf, hasSlowHost } from '../../../outer/round-costs.js'
 import { type SiteDataset, sharesOfLargest, siteWeight } from '../../../outer/site-shares.js'
 import { recipeChooses, tunesOuter, whitensAdapters } from '../../../recipe/choices.js'
 import { ratesBetween, rewarmed } from '../../../recipe/decay.js'
+import { maxTransferShare } from '../../../recipe/exchange.js'
 import { warmupFor } from '../../../recipe/fitting.js'
 import { rateFactorOf } from '../../../recipe/plan.js'
-import { defaultSteps, maxTransferShare, runLengthInSteps } from '../../../recipe/round-length.js'
+import { defaultSteps, runLengthInSteps } from '../../../recipe/round-length.js'
 import { type Tuning, tuningFor } from '../../../recipe/tuning.js'
 import {
   batchesOf,
@@ -30,6 +31,7 @@ import type { LeaderState, Timing } from '../../leader-state.js'
 import type { ApplyEntry, Assignment } from '../../ledger/entries.js'
 import {
   commitsOverNetwork,
+  hasOverlap,
   isCutShort,
   keepsFailing,
   type LedgerState,
@@ -45,12 +47,22 @@ import { shareOfTeam, teammatesIn } from '../../teams/leader/grouping.js'
 import { chooseSharing, usualTeams } from '../../teams/leader/sharing.js'
 import { propose } from '../raft/proposals.js'
 import { currentEpochPlan, currentStopRule, timeLimitOf } from '../stop.js'
+import { applyStandby, convertOverheads, measureLinks } from './links.js'
 import { fastestOf, minOverheadMs, speedOf, timingsOf, typicalTransferMs } from './round-times.js'
-import { differSignificantly, explainTuning, hasSameWorkers } from './tuning-changes.js'
-import { transferDeadlineMs } from './waiting.js'
+import { changesTraffic, differSignificantly, explainTuning, hasSameWorkers } from './tuning-changes.js'
+import { missedOverheadMs } from './waiting.js'
 
 /** Proposes a `tune` entry if the current settings no longer suit the run. The caller has to check `mayPropose`. */
 export function tuneIfDue(ctx: StepContext): void {
+  const standby = () => `${ctx.state.lead?.proposed.tuned?.tuning.standby}`
+  const before = standby()
+  tuneOnce(ctx)
+  applyStandby(ctx)
+  // The other settings were chosen for the workers that have trained until now.
+  if (standby() !== before) tuneOnce(ctx)
+}
+
+function tuneOnce(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (lead === null || setup.run.recipe === undefined) return
   const { contributingMs, outerStepMs } = costsOf(ctx.state)
@@ -58,6 +70,7 @@ export function tuneIfDue(ctx: StepContext): void {
   const teams = chooseSharing(ctx, lead)
   const workers = measureWorkers(lead, setup, [], teams)
   const contributions = contributionsPerRound(workers, lead, setup, teams)
+  const upkeepMs = contributingMs + contributions * outerStepMs
   const facts = {
     ...setup,
     workers,
@@ -66,14 +79,17 @@ export function tuneIfDue(ctx: StepContext): void {
     commitsSlowly: commitsSlowly(lead.proposed, setup),
     hasSlowHost: hasSlowHost(setup),
     pause: msToSteps(minOverheadMs(lead), speed),
-    upkeep: msToSteps(contributingMs + contributions * outerStepMs, speed),
+    upkeep: msToSteps(upkeepMs, speed),
+    links: measureLinks(ctx, lead, upkeepMs, msToSteps(1, speed)),
     epochFactor: epochFactorOf(ctx, lead),
     horizon: horizonAt(ctx, lead, defaultSteps),
     keptRate: setup.keepsRate ? lead.proposed.tuned?.tuning.innerRate : undefined,
   }
   const tuning = tuningFor(facts)
-  if (shouldRetune(lead.proposed, tuning, facts.horizon))
-    propose(ctx, { kind: 'tune', tuning, reason: explainTuning(tuning, facts) })
+  const isUrgent = facts.links !== undefined && changesTraffic(lead.proposed.tuned?.tuning ?? tuning, tuning)
+  if (!isUrgent && !shouldRetune(lead.proposed, tuning, facts.horizon)) return
+  if (facts.links !== undefined) convertOverheads(ctx, tuning, facts.links, msToSteps(1, speed))
+  propose(ctx, { kind: 'tune', tuning, reason: explainTuning(tuning, facts) })
 }
 
 /**
@@ -153,10 +169,8 @@ function measureWorkers(
   const maxSpeedShare = pacing === 'timed' && recipeChooses(run, 'localSteps') ? Number.POSITIVE_INFINITY : 1
   // With a split batch, the other workers have taken over the share of a worker that keeps failing.
   const delivering = run.inner.split ? workers.filter(({ member }) => !keepsFailing(member)) : workers
-  // An expired round measures no link. Short rounds of the others may be filling it, so it counts as slow until it delivers.
-  // With a split batch, the leader benchmarks such a link instead.
-  const missedMs = ({ id, failures, refusals }: Member): number | null =>
-    failures > refusals && !run.inner.split ? transferDeadlineMs(lead, setup, id) : null
+  // With a split batch, the leader benchmarks the link of an expired round instead.
+  const missedMs = (member: Member) => (run.inner.split ? null : missedOverheadMs(lead, setup, member))
   const sharing = usualTeams(lead, setup, teams)
   const inTeam = ({ member: { id } }: Timing): Partial<WorkerMeasurement> => {
     const team = sharing.get(id)
@@ -172,7 +186,7 @@ function measureWorkers(
     transfer: run.inner.split
       ? msToSteps(typicalTransferMs(lead, timing.member.id) ?? 0, fastest)
       : undefined,
-    overlaps: run.inner.overlap,
+    overlaps: hasOverlap(lead.proposed, run),
     batch: run.inner.split ? timing.member.batch?.share : undefined,
     ...inTeam(timing),
   }))
@@ -202,8 +216,9 @@ function speedShare({ member, speed }: Timing, fastest: number | null): number {
 const msToSteps = (ms: number, fastest: number | null): number => (ms / 1000) * (fastest ?? 0)
 
 /** The duration of a round whose steps take `trainMs`, including the overhead that overlap does not hide. */
-export const roundDurationMs = (lead: LeaderState, { inner }: RunConfig, trainMs: number): number =>
-  trainMs + Math.max(0, minOverheadMs(lead) - (inner.overlap ? maxTransferShare * trainMs : 0))
+export const roundDurationMs = (lead: LeaderState, run: RunConfig, trainMs: number): number =>
+  trainMs +
+  Math.max(0, minOverheadMs(lead) - (hasOverlap(lead.proposed, run) ? maxTransferShare * trainMs : 0))
 
 /** The number of batches that all workers together read while the fastest takes one step. */
 const batchesPerStep = (workers: readonly WorkerMeasurement[]): number => sum(batchesOf(workers)) || 1

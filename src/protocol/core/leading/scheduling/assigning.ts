@@ -64,8 +64,10 @@ export function addIdleWorker(ctx: StepContext, worker: PeerId): void {
 
 /** Splits the batch again, for instance after a benchmark, and assigns rounds to the workers that gain a share. */
 export function resplit(ctx: StepContext): void {
-  if (ctx.state.setup.splitting === undefined || !mayAssign(ctx) || !mayBegin(ctx)) return
-  splitIfDue(ctx)
+  const hasStandby = ctx.state.lead?.proposed.tuned?.tuning.standby !== undefined
+  if ((ctx.state.setup.splitting === undefined && !hasStandby) || !mayAssign(ctx) || !mayBegin(ctx)) return
+  if (hasStandby) tuneIfDue(ctx)
+  else splitIfDue(ctx)
   assignIfDue(ctx)
 }
 
@@ -116,12 +118,14 @@ export function assignIfDue(ctx: StepContext): void {
   if (mayWait && awaitsLoneRound(ctx)) return
   const split = ctx.state.lead ?? lead
   const held = Object.values(heldBack(ctx, split, undecided, mayWait)).flat()
-  const waiting = split.rounds.idle.filter((worker) => held.includes(worker))
-  const workers = split.rounds.idle.filter((worker) => !held.includes(worker))
-  if (waiting.length > 0 && workers.length === 0) return closeWindow(ctx)
+  if (split.rounds.idle.length > 0 && split.rounds.idle.every((worker) => held.includes(worker)))
+    return closeWindow(ctx)
   changeTimes(ctx, { timings: timingsOf(lead) })
   // Tuning waits for pending link benchmarks, so that a link that only seemed slow does not lengthen all rounds.
   if (undecided.length === 0) tuneIfDue(ctx)
+  const { idle } = (ctx.state.lead ?? split).rounds
+  const waiting = idle.filter((worker) => held.includes(worker))
+  const workers = idle.filter((worker) => !held.includes(worker))
   const teams = teamsAmong(ctx, ctx.state.lead ?? split, workers)
   const served = teams.flatMap((team) => servedByReplica(split.proposed, team))
   if (

@@ -13,7 +13,7 @@ import type { BroadcastState, LeaderState } from '../../leader-state.js'
 import { type Delta, deltasKept } from '../../ledger/broadcast.js'
 import { isCrowd } from '../../ledger/crowd.js'
 import type { Assignment } from '../../ledger/entries.js'
-import { memberOf } from '../../ledger/ledger.js'
+import { type LedgerState, memberOf } from '../../ledger/ledger.js'
 import type { PeerSetup, Replica } from '../../state.js'
 import { changeBroadcast, emit, type StepContext, warn } from '../../step-context.js'
 import { joinsQuickly } from '../membership/quick-join.js'
@@ -60,9 +60,13 @@ export function prepareBroadcast(ctx: StepContext, workers: readonly PeerId[]): 
 function canReuseBroadcast({ proposed, broadcast }: LeaderState, setup: PeerSetup, window: number): boolean {
   // The older theta may be gone. Delay compensation needs it, and a broadcast without a delta is that theta itself.
   const isIndependentOfTheta = !setup.run.outer.compensation && broadcast.chain.at(-1)?.delta != null
-  const savesDeltas = isCrowd(proposed) || proposed.tuned?.tuning.codec === 'int2'
+  const savesDeltas = isCrowd(proposed) || tunedCodec(proposed) === 'int2'
   return isIndependentOfTheta && broadcast.madeFor?.window === window && savesDeltas
 }
+
+/** The recipe's codec for deltas. They combine the updates of all workers, so they are never sparse. */
+const tunedCodec = ({ tuned }: LedgerState): CodecName | undefined =>
+  tuned?.tuning.codec === 'sparse' ? 'int2' : tuned?.tuning.codec
 
 /** How many of the latest entries are searched for the codecs that the workers use. */
 const entriesConsidered = 256
@@ -77,7 +81,8 @@ function codecFor({ proposed }: LeaderState, { log }: Replica, { run }: PeerSetu
   // Top-k suits a single worker's update, but theta combines the updates of all workers, so its change is dense.
   const dense = (name: CodecName) => (name === 'topk' ? 'int4' : name)
   if (codec !== 'auto') return dense(codec)
-  if (proposed.tuned?.tuning.codec !== undefined) return proposed.tuned.tuning.codec
+  const tuned = tunedCodec(proposed)
+  if (tuned !== undefined) return tuned
   const latest = new Map<PeerId, CodecName>()
   for (const entry of log.slice(-entriesConsidered))
     if (entry.kind === 'apply' && !memberOf(proposed, entry.worker).replica)

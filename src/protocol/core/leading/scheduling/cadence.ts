@@ -5,12 +5,13 @@
 // shared machines. Missing a shared deadline only makes a round late. It expires later, by its own `deadlineMs`.
 
 import type { PeerId } from '../../../../base/ids.js'
+import { median } from '../../../../base/statistics.js'
 import { maxOverrunShare, stepsIn } from '../../../inner/round-plan.js'
 import { shareOfAlignedRound } from '../../../outer/grace.js'
 import { minTrainingShare } from '../../../recipe/worker-weights.js'
 import { maxStretch } from '../../deadlines.js'
 import type { Cadence, LeaderState } from '../../leader-state.js'
-import { memberOf } from '../../ledger/ledger.js'
+import { memberOf, presentReplicas, trains } from '../../ledger/ledger.js'
 import { fastestOf, medianOverheadMs, speedOf } from './round-times.js'
 import { isInOvertime } from './waiting.js'
 
@@ -40,6 +41,19 @@ export function waitMs({ dueAt, everyMs }: Cadence, at: number, overlaps = false
 }
 
 /**
+ * How long before a deadline a worker with overlap sends its contribution. One from the leader's cluster has no way to
+ * go to the leader, but the replicas in other clusters need it before their next round, so it leaves with theirs.
+ */
+function leadTimeMs(lead: LeaderState, worker: PeerId): number {
+  const { proposed } = lead
+  const { cluster } = memberOf(proposed, worker)
+  if (proposed.leader === null || cluster !== memberOf(proposed, proposed.leader).cluster)
+    return medianOverheadMs(lead, worker)
+  const remote = presentReplicas(proposed).filter((one) => one.cluster !== cluster && trains(one))
+  return Math.max(medianOverheadMs(lead, worker), median(remote.map(({ id }) => medianOverheadMs(lead, id))))
+}
+
+/**
  * Plans a round that ends at the first deadline that leaves the worker enough time to train. All members of a team aim
  * for the deadline of their team head. `isDue` says whether that is the deadline of the current window.
  */
@@ -54,7 +68,7 @@ export function planTimedRound(
 ) {
   const fastest = fastestOf(lead.proposed) ?? (1000 * steps) / everyMs
   const stepMsOf = (id: PeerId) => sharedStepMs ?? 1000 / (speedOf(memberOf(lead.proposed, id)) ?? fastest)
-  const msUntilDue = (id: PeerId) => dueAt - at - medianOverheadMs(lead, id)
+  const msUntilDue = (id: PeerId) => dueAt - at - (overlaps ? leadTimeMs : medianOverheadMs)(lead, id)
   const stepMs = stepMsOf(worker)
   const minTrainingMs = Math.max(
     stepMsOf(head) / (1 + maxOverrunShare),
@@ -71,7 +85,7 @@ export function planTimedRound(
   )
   return {
     forMs,
-    steps: stepsIn(forMs + (overlaps ? medianOverheadMs(lead, worker) : 0), stepMs),
+    steps: stepsIn(forMs + (overlaps ? leadTimeMs(lead, worker) : 0), stepMs),
     isDue: skippedDeadlines === 0,
     /** The time from now to the round's deadline, in steps of the fastest worker. */
     span: ((dueAt - at) / everyMs + skippedDeadlines) * steps,

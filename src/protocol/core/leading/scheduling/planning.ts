@@ -5,11 +5,14 @@ import { hasWindows, pacingOf } from '../../../outer/pacing.js'
 import { leastSteps, parallelStepFactor } from '../../../outer/site-shares.js'
 import { recipeChooses } from '../../../recipe/choices.js'
 import { betasFor } from '../../../recipe/global-batch.js'
+import { lookaheadFor } from '../../../recipe/tuning.js'
+import { allows } from '../../../swarmfile/combinations.js'
 import { isLoop } from '../../../swarmfile/external.js'
 import type { RunConfig } from '../../../swarmfile/run-schema.js'
 import type { LeaderState } from '../../leader-state.js'
 import type { Assignment } from '../../ledger/entries.js'
 import {
+  hasOverlap,
   type Member,
   memberOf,
   nextInterval,
@@ -34,7 +37,16 @@ import {
   stepsForNextRound,
 } from './applying-recipe.js'
 import { hasOpenRoundInWindow, planTimedRound, runningCadence, waitMs } from './cadence.js'
-import { fastestOf, graceWindowMs, type Pace, paceOf, speedOf, stepsFor } from './round-times.js'
+import { fitsLinks } from './links.js'
+import {
+  fastestOf,
+  graceWindowMs,
+  type Pace,
+  paceOf,
+  shareOfSpeed,
+  speedOf,
+  stepsFor,
+} from './round-times.js'
 
 /** The settings that are shared by all rounds that start together. */
 export interface RoundConditions extends Pace {
@@ -59,13 +71,14 @@ function tunedConfig(run: RunConfig, { proposed: { tuned } }: LeaderState): RunC
 }
 
 /**
- * Whether a worker that began the run has not been measured yet. A user's loop is not calibrated, and its first steps are
+ * Whether a worker that began the run, or its link, has not been measured yet. A user's loop is not calibrated, and its first steps are
  * slow. Without a wait, which `haveWaitedEnough` limits, the others might finish a short run before it is back.
  */
 const awaitsFirstSpeeds = ({ proposed }: LeaderState, { run }: PeerSetup): boolean =>
   run.grace === 'auto' &&
   proposed.window === 1 &&
-  proposed.open.some(({ worker }) => speedOf(memberOf(proposed, worker)) === null)
+  (fitsLinks(proposed, run) ||
+    proposed.open.some(({ worker }) => speedOf(memberOf(proposed, worker)) === null))
 
 /** The length of a grace window that opens now. It is infinite if the window waits for all workers. */
 export function windowMs(lead: LeaderState, setup: PeerSetup, at: number): number {
@@ -73,7 +86,7 @@ export function windowMs(lead: LeaderState, setup: PeerSetup, at: number): numbe
   if (pacingOf(run) === 'quotas' || awaitsFirstSpeeds(lead, setup)) return Number.POSITIVE_INFINITY
   return lead.rounds.cadence === null
     ? graceWindowMs(lead, tunedConfig(run, lead))
-    : waitMs(lead.rounds.cadence, at, run.inner.overlap)
+    : waitMs(lead.rounds.cadence, at, hasOverlap(lead.proposed, run))
 }
 
 /** Whether rounds of the current window are still open; null if the run's pacing does not tie rounds to windows. */
@@ -186,10 +199,10 @@ export function planRound(
   const steps = Math.min(expected, maxSteps)
   // A step ahead has to end before the next round's first step. If only one fits in a round, the team would wait for two.
   const wouldDelayTeam = team !== undefined && shared === undefined && steps === 1
-  const overlaps = run.inner.overlap && cadence !== null && commitsSlowly(proposed, ctx.state.setup)
+  const overlaps = hasOverlap(proposed, run) && cadence !== null && commitsSlowly(proposed, ctx.state.setup)
   const ahead = overlaps && !wouldDelayTeam ? maxSteps - 1 : 0
   const overlapIntervals = (one: Member) => (one.ahead?.shard === shardIndex ? one.ahead.intervals : [])
-  const others = run.inner.overlap
+  const others = hasOverlap(proposed, run)
     ? presentWorkers(proposed)
         .filter((one) => one !== member)
         .flatMap(overlapIntervals)
@@ -202,6 +215,9 @@ export function planRound(
     isRepacked: run.inner.split === true,
   })
   const { split, codec } = schedule.tuning
+  // A lookahead takes the same two vectors as overlap.
+  const anticipates =
+    (codec === 'int2' || codec === 'sparse') && (run.inner.overlap ?? allows(run, 'overlap'))
   const openRounds = openAssignmentsOf(proposed, worker).length
   const stride =
     team && stepsByMachine ? parallelStepFactor(team.map((id) => stepsByMachine.get(id) ?? 0)) : 1
@@ -227,6 +243,9 @@ export function planRound(
           adamw: { beta1: run.inner.beta1 ** stride, beta2: run.inner.beta2 },
         }),
       ...(codec && { codec }),
+      ...(anticipates && {
+        lookahead: lookaheadFor(schedule.tuning, shareOfSpeed(proposed, team ?? [worker])),
+      }),
       ...(ahead > 0 && { ahead }),
       ...(timed !== null && { forMs: timed.forMs }),
       ...(hasWindows(pacingOf(run)) && (timed?.isDue ?? true) && { window }),

@@ -3,7 +3,7 @@
 
 import type { AssignmentId, PeerId } from '../../../../base/ids.js'
 import { memoized } from '../../../../base/memoized.js'
-import { median, spread } from '../../../../base/statistics.js'
+import { median, spread, sum } from '../../../../base/statistics.js'
 import { alignedSteps, type Ends, fastestSpeed, localSteps, robustSpeed } from '../../../outer/dylu.js'
 import { graceMs } from '../../../outer/grace.js'
 import { pacingOf } from '../../../outer/pacing.js'
@@ -171,6 +171,10 @@ const fastestAmong = memoized((workers: readonly Member[]) => fastestSpeed(speed
 
 /** The highest speed among the active workers, or a high percentile if there are many (Eq. 6); null if unknown. */
 export const fastestOf = (ledger: LedgerState): number | null => fastestAmong(presentWorkers(ledger))
+
+/** The share of all workers' speed that these have. */
+export const shareOfSpeed = (ledger: LedgerState, workers: readonly PeerId[]): number =>
+  sum(speedsOf(workers.map((id) => memberOf(ledger, id)))) / (sum(speedsOf(presentWorkers(ledger))) || 1)
 
 export const medianOverheadMs = (lead: LeaderState, worker: PeerId): number =>
   median(overheadsOf(lead, worker))

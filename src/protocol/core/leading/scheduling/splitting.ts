@@ -5,8 +5,8 @@
 // by more than the tolerance.
 
 import type { PeerId } from '../../../../base/ids.js'
+import { maxTransferShare } from '../../../recipe/exchange.js'
 import { batchShares, minRelativeSpeed, selectFastestSubset } from '../../../recipe/global-batch.js'
-import { maxTransferShare } from '../../../recipe/round-length.js'
 import type { LeaderState } from '../../leader-state.js'
 import {
   isCutShort,

@@ -8,7 +8,10 @@ import { effectiveMachines, stepShares } from '../../../recipe/worker-weights.js
 import { isLoop } from '../../../swarmfile/external.js'
 
 export const hasSameWorkers = (a: Tuning, b: Tuning): boolean =>
-  a.bufferSize === b.bufferSize && a.machines === b.machines && sharingIn(a) === sharingIn(b)
+  a.bufferSize === b.bufferSize &&
+  a.machines === b.machines &&
+  `${a.standby}` === `${b.standby}` &&
+  sharingIn(a) === sharingIn(b)
 
 const sharingIn = ({ teams = [] }: Tuning): string =>
   JSON.stringify(teams.map(({ cluster, choice }) => [cluster, choice === 'shared']))
@@ -18,11 +21,10 @@ const sharingIn = ({ teams = [] }: Tuning): string =>
  * every round would add a ledger entry.
  */
 export function differSignificantly(a: Tuning, b: Tuning): boolean {
-  const differsBy = (
-    key: Exclude<keyof Tuning, 'split' | 'epochFactor' | 'machines' | 'teams' | 'codec'>,
-    factor: number,
-  ) => a[key] > b[key] * factor || b[key] > a[key] * factor
+  const differsBy = (key: 'localSteps' | 'innerRate' | 'validateEvery', factor: number) =>
+    a[key] > b[key] * factor || b[key] > a[key] * factor
   return (
+    a.overlaps !== b.overlaps ||
     a.codec !== b.codec ||
     differsBy('localSteps', 1.3) ||
     differsBy('innerRate', 1.2) ||
@@ -32,8 +34,17 @@ export function differSignificantly(a: Tuning, b: Tuning): boolean {
   )
 }
 
+/** Whether new settings for the links between clusters cannot wait. Rounds that are too short jam all of them. */
+export const changesTraffic = (now: Tuning, next: Tuning): boolean =>
+  now.codec !== next.codec ||
+  next.localSteps > 1.6 * now.localSteps ||
+  `${now.needReplicas}` !== `${next.needReplicas}`
+
 /** Explains a tuning to the user in one line. */
-export function explainTuning({ localSteps, split, epochFactor }: Tuning, facts: RunFacts): string {
+export function explainTuning(
+  { localSteps, split, epochFactor, codec, standby }: Tuning,
+  facts: RunFacts,
+): string {
   const { run, workers, horizon, isWarm, newData } = facts
   const shares = stepShares(workers, localSteps)
   const late = shares.filter((share) => share === 0).length
@@ -49,6 +60,10 @@ export function explainTuning({ localSteps, split, epochFactor }: Tuning, facts:
         ? `${workers.length} workers split a batch of ${split.globalBatch} times a single machine's`
         : `${workers.length} ${many} count as ${effectiveMachines(shares).toFixed(1)} of the ${foremost}`,
     ...(late > 0 ? [`${late} of them on a link too slow for these rounds`] : []),
+    ...(codec === 'sparse' ? ['sparse updates for slow links'] : []),
+    ...(standby
+      ? [`${standby.length} cluster${standby.length === 1 ? '' : 's'} on standby, to keep the links free`]
+      : []),
     ...(epochFactor ? [`about ${epochFactor} times the epochs, to make up for long rounds`] : []),
     ...(isLoop(run) ? [] : [newData === undefined ? start : `a fine-tune on ${newData}`]),
     horizon === null

@@ -9,7 +9,7 @@ import { pacingOf, waitsForAll } from '../../../outer/pacing.js'
 import { deadlineFactor, deadlineMs, firstTransferMs, type RoundExpectation } from '../../deadlines.js'
 import type { LeaderState } from '../../leader-state.js'
 import type { Assignment } from '../../ledger/entries.js'
-import { memberOf } from '../../ledger/ledger.js'
+import { type Member, memberOf } from '../../ledger/ledger.js'
 import type { PeerSetup } from '../../state.js'
 import type { StepContext } from '../../step-context.js'
 import { assignmentTime, overheadsOf, speedOf, speedsMeasured } from './round-times.js'
@@ -35,6 +35,17 @@ export function expectationOf(
 /** How long the transfers of a round may take on a member's link. */
 export const transferDeadlineMs = (lead: LeaderState, setup: PeerSetup, member: PeerId): number =>
   deadlineMs({ ...expectationOf(lead, setup, member, 0), speeds: [Number.POSITIVE_INFINITY] })
+
+/**
+ * The overhead to assume for a member whose latest round has expired; null for any other. Such a round measures no link.
+ * Short rounds of the others may be filling it, so it counts as slow until it delivers.
+ */
+export const missedOverheadMs = (
+  lead: LeaderState,
+  setup: PeerSetup,
+  { id, failures, refusals }: Member,
+): number | null =>
+  failures > refusals ? transferDeadlineMs(lead, setup, id) * deadlineFactor(failures) : null
 
 /** Whether the idle workers have waited for as long as a round of the fastest of them may take. */
 export function haveWaitedEnough({ state: { lead, setup }, at }: StepContext): boolean {

@@ -47,7 +47,7 @@ export function reviewSharedRound(ctx: StepContext, team: readonly JudgedPart[])
   const dissenters = [...known.dissenters, latest].slice(-roundsJudged)
   const faulty = judgeFaults(ctx, cluster, corruptIn(team, parts), dissenters)
   if (faulty.length > 0) return pauseFor('corrupt', faulty)
-  const division = divisionOf(members, lead, setup)
+  const division = divisionOf(members, setup)
   if (division === null) return
   const { isTooSlow, exchangesMs } = judgeSpeed(parts, known, division)
   if (isTooSlow && !setup.run.inner.shareSteps) return pauseFor('slow-network')
@@ -129,5 +129,10 @@ function corruptIn(team: readonly JudgedPart[], parts: readonly JudgedPart[]): P
   return [...leftOut.map(({ id }) => id), ...strayed.map(({ round }) => round.worker)]
 }
 
+/** The steps that all members have shared. A report does not count the steps ahead, which the round before has shared. */
 const stepsIn = (parts: readonly JudgedPart[]): number =>
-  Math.min(...parts.map(({ part }) => part.shared?.steps ?? 0))
+  Math.min(
+    ...parts.map(({ part: { steps, shared } }) =>
+      shared?.steps && !shared.isBroken ? steps : (shared?.steps ?? 0),
+    ),
+  )

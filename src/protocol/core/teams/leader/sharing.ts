@@ -76,15 +76,10 @@ function clustersOf({ proposed }: LeaderState): Map<string, Member[]> {
 const crossesLinks = (ledger: LedgerState, run: RunConfig): boolean =>
   isPrivate(run) || spansClusters(presentMembers(ledger))
 
-export const divisionOf = (
-  members: readonly Member[],
-  { proposed }: LeaderState,
-  { run }: PeerSetup,
-): Division | null =>
+export const divisionOf = (members: readonly Member[], { run }: PeerSetup): Division | null =>
   divideBatch(
     members.map((member) => ({ stepMs: 1000 / (speedOf(member) ?? 0), batch: member.batch })),
     run,
-    spansClusters(presentMembers(proposed)),
   )
 
 /** Decides for every cluster with several machines, unless it has to be measured first. */
@@ -135,7 +130,7 @@ function choiceFor(
   const [{ proposed, times }, { setup }] = [lead, state]
   const reason = reasonForPause(lead, cluster)
   if (reason !== null) return reason
-  const division = divisionOf(members, lead, setup)
+  const division = divisionOf(members, setup)
   if (division === null) return 'unequal'
   if (setup.run.inner.shareSteps || sharesSteps(cluster, proposed.tuned?.tuning.teams)) return 'shared'
   if (division.speedup(0) < minSpeedupForTrial) return 'unequal'
@@ -152,7 +147,7 @@ function choiceFor(
 }
 
 function sharedTeam(members: readonly Member[], lead: LeaderState, setup: PeerSetup): SharedTeam | null {
-  const division = divisionOf(members, lead, setup)
+  const division = divisionOf(members, setup)
   if (division === null) return null
   const { exchangesMs = [] } = lead.times.sharing.get(placeOf(members[0], lead.proposed)) ?? {}
   const exchangeMs = exchangesMs.length > 0 ? typicalOf(exchangesMs) : leastExchangeMs(parametersOf(setup))
