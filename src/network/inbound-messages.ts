@@ -8,6 +8,7 @@ import { ForeignMessage, open } from '../protocol/wire/envelope.js'
 import { FRAME_CAP_BYTES, type GradientFrame, gradientFrameSchema } from '../protocol/wire/frames.js'
 import { messageSchema } from '../protocol/wire/schemas.js'
 import type { Gater } from './admission/connection-gater.js'
+import { inflate } from './compression.js'
 import type { Connections } from './connections.js'
 import { innermost } from './errors.js'
 import { Assembler } from './gossip/assembler.js'
@@ -71,7 +72,7 @@ export class InboundMessages {
   /** Decodes gossip on a gradients topic; null if it must be dropped. */
   gradientFrame(bytes: Uint8Array, origin: GossipOrigin): DecodedGossip | null {
     return this.#opened(origin, ({ run }) => {
-      const frame = open<GradientFrame>(bytes, run, gradientFrameSchema, FRAME_CAP_BYTES)
+      const frame = open<GradientFrame>(inflate(bytes), run, gradientFrameSchema, FRAME_CAP_BYTES)
       const reached = frame.type === 'chunk' ? frame.reached : []
       return { frame, reached }
     })
@@ -80,7 +81,7 @@ export class InboundMessages {
   /** Decodes gossip on any other topic; null if it must be dropped. */
   gossipMessage(bytes: Uint8Array, origin: GossipOrigin): DecodedGossip | null {
     return this.#opened(origin, ({ run }) => ({
-      frame: open(bytes, run, messageSchema, CONTROL_CAP_BYTES),
+      frame: open(inflate(bytes), run, messageSchema, CONTROL_CAP_BYTES),
       reached: [],
     }))
   }

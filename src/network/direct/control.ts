@@ -4,6 +4,7 @@ import * as lengthPrefixed from 'it-length-prefixed'
 import { pipe } from 'it-pipe'
 import { type PeerId, peerId } from '../../base/ids.js'
 import { CONTROL_CAP_BYTES } from '../../protocol/wire/codec.js'
+import { CompressedStream } from '../compression.js'
 import { asError } from '../errors.js'
 import type { Meter } from '../flow/meter.js'
 import { Queue } from '../flow/queue.js'
@@ -69,8 +70,9 @@ export class Control {
       lengthPrefixed.decode(bytes, { maxDataLength: CONTROL_CAP_BYTES })
     try {
       await pipe(source(stream), framed, async (frames) => {
+        const compressed = new CompressedStream()
         for await (const frame of frames) {
-          if (frame.byteLength > 0) this.deliver(from, frame.subarray())
+          if (frame.byteLength > 0) this.deliver(from, compressed.inflate(frame.subarray()))
         }
       })
       await stream.close()
@@ -101,7 +103,7 @@ export class Control {
         outbox.stream = stream
         stream.addEventListener('close', () => outbox.queue.wake())
         const live = () => stream.writeStatus === 'writable'
-        await pipe(outbox.queue.while(live), lengthPrefixed.encode, sink(stream))
+        await pipe(outbox.queue.while(live), deflated, lengthPrefixed.encode, sink(stream))
         if (live()) {
           await waitForRoom(stream, 0)
           await stream.close()
@@ -117,4 +119,9 @@ export class Control {
       await new Promise((resolve) => setTimeout(resolve, pauseMs))
     }
   }
+}
+
+async function* deflated(messages: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const compressed = new CompressedStream()
+  for await (const message of messages) yield compressed.deflate(message)
 }

@@ -8,6 +8,7 @@ import { NoSubscribers } from '../../protocol/ports/mesh.js'
 import { chunkLayoutProblem, fitsGossip } from '../../protocol/wire/chunks.js'
 import { seal } from '../../protocol/wire/envelope.js'
 import { type ChunkFrame, type ContributionFrame, DIRECT_SUBSCRIBERS } from '../../protocol/wire/frames.js'
+import { deflate } from '../compression.js'
 import type { Gossip } from './gossip.js'
 import { PacingGroup } from './pacing-group.js'
 
@@ -43,7 +44,7 @@ export class Publisher {
     if (flaw !== null)
       throw new Error(`The contribution to ${manifest.assignment} cannot be published: ${flaw}.`)
     const frame: ContributionFrame = { type: 'contribution', manifest }
-    const recipients = await this.gossip.publish(topic, seal(run, frame), 'everyone')
+    const recipients = await this.gossip.publish(topic, deflate(seal(run, frame)), 'everyone')
     if (recipients === 0) throw new NoSubscribers(topic)
     if (!fitsGossip(manifest)) return
     const published = { run, topic, manifest, payload }

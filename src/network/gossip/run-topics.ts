@@ -2,6 +2,7 @@
 import type { Manifest, Message, Topic } from '../../protocol/core/messages.js'
 import type { MeshHandlers } from '../../protocol/ports/mesh.js'
 import { sealedFrames } from '../../protocol/wire/splitting.js'
+import { deflate } from '../compression.js'
 import { innermost } from '../errors.js'
 import type { InboundMessages } from '../inbound-messages.js'
 import type { CurrentRun } from '../joined-run.js'
@@ -32,7 +33,7 @@ export class RunTopics {
   publish(topic: Topic, message: Message): void {
     for (const frame of sealedFrames(this.run.entered(), message)) {
       this.gossip
-        .publish(this.#name(topic), frame, 'everyone')
+        .publish(this.#name(topic), deflate(frame), 'everyone')
         .catch((error) => this.refused(null, `publishing ${message.type}`, innermost(error)))
     }
   }

@@ -40,6 +40,7 @@ export const libraryUses = {
     ...['@libp2p/tcp', '@libp2p/upnp-nat', '@libp2p/websockets', '@libp2p/yamux', '@multiformats/multiaddr'],
     ...[
       '@peculiar/x509',
+      'fflate',
       'immutable',
       'it-length-prefixed',
       'it-pipe',

@@ -1,6 +1,7 @@
 // Gossip: what arrives, whom it is attributed to, and what is not forwarded.
 import assert from 'node:assert/strict'
 import { sha256 } from '../../../src/base/node/sha256.js'
+import { inflate } from '../../../src/network/compression.js'
 import { topicName } from '../../../src/network/gossip/topics.js'
 import { encode } from '../../../src/protocol/wire/codec.js'
 import { seal } from '../../../src/protocol/wire/envelope.js'
@@ -93,7 +94,7 @@ describe('Gossip', () => {
     const delivered = (number: number) =>
       until(() => {
         peer.mesh.publish(ledger, numbered(number))
-        return arrived.some((bytes) => Buffer.from(bytes).equals(seal(RUN, numbered(number))))
+        return arrived.some((bytes) => Buffer.from(inflate(bytes)).equals(seal(RUN, numbered(number))))
       })
     const connection = await raw.dial(peer)
     // Identifying the peer would open another stream.

@@ -1,6 +1,7 @@
 // How many chunks a message of a contribution carries.
 import assert from 'node:assert/strict'
 import { CHUNK_BYTES } from '../../../src/base/content.js'
+import { inflate } from '../../../src/network/compression.js'
 import type { Gossip } from '../../../src/network/gossip/gossip.js'
 import { Publisher } from '../../../src/network/gossip/publishing.js'
 import { open } from '../../../src/protocol/wire/envelope.js'
@@ -19,7 +20,7 @@ async function messagesFor(...budgets: number[]): Promise<number[]> {
     reached: () => [],
     waitForRoom: async () => {},
     publish: async (_: string, bytes: Uint8Array) => {
-      const frame = open(bytes, RUN, gradientFrameSchema, FRAME_CAP_BYTES)
+      const frame = open(inflate(bytes), RUN, gradientFrameSchema, FRAME_CAP_BYTES)
       if (frame.type !== 'chunk') return budgets.length
       starts.push(frame.index)
       return parts.push(frame.bytes)
