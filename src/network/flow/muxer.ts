@@ -22,14 +22,41 @@ interface Yamux extends StreamMuxer {
   /** Takes a frame with data as a list of byte arrays, and any other frame as one array. */
   send(frame: Parameters<MessageStream['send']>[0]): boolean
   onTransportClosed(): void
+  _newStream(...how: unknown[]): YamuxStream
 }
+
+interface YamuxStream {
+  readonly state: number
+  readonly recvWindow: number
+  /** What is left of that window. */
+  readonly recvWindowCapacity: number
+  sendWindowUpdate(): void
+}
+
+/** The state of a stream that is open at both ends, and not paused. */
+const ESTABLISHED = 3
 
 export const muxer = () => (): StreamMuxerFactory => {
   const streamOptions = { maxStreamWindowSize: WINDOW_BYTES, maxReadBufferLength: WINDOW_BYTES }
   const factory: StreamMuxerFactory = yamux({ streamOptions })()
   const create = factory.createStreamMuxer.bind(factory)
-  factory.createStreamMuxer = (connection) => guarded(create(connection) as Yamux, connection)
+  factory.createStreamMuxer = (connection) =>
+    guarded(withFewerUpdates(create(connection) as Yamux), connection)
   return factory
+}
+
+/** Yamux answers every frame with a window update, which doubles the packets. These wait until a quarter of the window is used. */
+function withFewerUpdates(streams: Yamux): Yamux {
+  const create = streams._newStream.bind(streams)
+  streams._newStream = (...how) => {
+    const stream = create(...how)
+    const update = stream.sendWindowUpdate.bind(stream)
+    stream.sendWindowUpdate = () => {
+      if (stream.state !== ESTABLISHED || stream.recvWindowCapacity < 0.75 * stream.recvWindow) update()
+    }
+    return stream
+  }
+  return streams
 }
 
 /**

@@ -9,8 +9,10 @@ const PING_PROTOCOL = '/ipfs/ping/1.0.0'
 const PING_BYTES = 32
 /** A tick sends at most one ping, however many connections there are. */
 const TICK_MS = 1_000
-/** A connection rests for at least this many ticks between its pings, and has as long to answer. */
+/** A connection rests for this many ticks before its first ping, and has as long to answer. */
 const REST_TICKS = 10
+/** Each ping opens a stream, which takes a dozen packets, so later ones are rarer. */
+const LATER_TICKS = 60
 
 type Connections = Pick<ConnectionManager, 'getConnections'>
 
@@ -21,8 +23,8 @@ export const roundTrips = {
 }
 
 export class RoundTrips implements Startable {
-  /** The tick at which each connection was last pinged, or else first seen. */
-  readonly #restingSince = new WeakMap<Connection, number>()
+  /** The tick from which each connection may be pinged. */
+  readonly #dueAt = new WeakMap<Connection, number>()
   #ticks = 0
   #timer: NodeJS.Timeout | undefined
 
@@ -36,15 +38,14 @@ export class RoundTrips implements Startable {
     clearInterval(this.#timer)
   }
 
-  /** Pings the connection that has rested longest. */
+  /** Pings the connection that has been due for longest. */
   async tick(): Promise<void> {
     const now = ++this.#ticks
     const all = this.connections.getConnections()
-    for (const one of all) if (!this.#restingSince.has(one)) this.#restingSince.set(one, now)
-    const rested = (one: Connection) => now - this.#restingSince.get(one)!
-    const [next] = all.filter((one) => rested(one) >= REST_TICKS).sort((a, b) => rested(b) - rested(a))
+    const dueAt = (one: Connection) => this.#dueAt.getOrInsert(one, now + REST_TICKS)
+    const [next] = all.filter((one) => dueAt(one) <= now).sort((a, b) => dueAt(a) - dueAt(b))
     if (next === undefined) return
-    this.#restingSince.set(next, now)
+    this.#dueAt.set(next, now + LATER_TICKS)
     await ping(next)
   }
 }

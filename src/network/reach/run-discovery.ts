@@ -9,7 +9,7 @@ import { sha256 } from '../../base/node/sha256.js'
 import { messageOf } from '../errors.js'
 
 /**
- * Pause between rounds, doubled each time up to the maximum. A run is either found quickly, or starts much
+ * Pause between rounds, which grows each time up to the maximum. A run is either found quickly, or starts much
  * later.
  */
 export const PAUSE_MS = { first: 2_000, most: 5 * 60_000 } as const
@@ -78,7 +78,9 @@ export class RunDiscovery {
     clearTimeout(this.#timer)
     if (this.#stop.signal.aborted) return
     this.#timer = setTimeout(() => void this.#round(), this.#pauseMs)
-    this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS.most)
+    // An announcement goes to up to 20 peers, and a member that has company needs few.
+    const growth = this.#isMember && this.isConnectedToMember() ? 8 : 2
+    this.#pauseMs = Math.min(growth * this.#pauseMs, PAUSE_MS.most)
   }
 
   async #round(): Promise<void> {

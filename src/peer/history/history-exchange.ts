@@ -2,6 +2,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import type { PeerId, RunId } from '../../base/ids.js'
+import { clamp } from '../../base/statistics.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
 import { nextPiece, savePiece, sizesIn } from './history-files.js'
 
@@ -9,6 +10,8 @@ const TICK_MS = 100
 
 /** The leader is asked this often. For another replica, the pause doubles whenever it has nothing new. */
 const pauseMs = { least: 3_000, most: 30_000 }
+/** On a busy link, a pause is this many times as long as the copy before it, so that updates come first. */
+const pausePerCopy = 20
 
 /** How long the leader may take for its last samples at the end, and the others for fetching them. */
 const patienceMs = { leader: 600_000, others: 20_000 }
@@ -109,10 +112,12 @@ export class HistoryExchange {
     for (const peer of this.#remote(leader === null ? replicas : [leader, ...replicas])) {
       const before = this.#asked.get(peer)
       if (before !== undefined && performance.now() < before.at + before.pauseMs) continue
+      const beganAt = performance.now()
       const outcome = await this.#copy(peer)
+      const at = performance.now()
       const isQuiet = before !== undefined && peer !== leader && outcome !== 'new'
-      const next = isQuiet ? Math.min(pauseMs.most, 2 * before.pauseMs) : pauseMs.least
-      this.#asked.set(peer, { at: performance.now(), pauseMs: next })
+      const next = isQuiet ? 2 * before.pauseMs : pausePerCopy * (at - beganAt)
+      this.#asked.set(peer, { at, pauseMs: clamp(next, pauseMs.least, pauseMs.most) })
     }
     this.#isCopying = false
   }

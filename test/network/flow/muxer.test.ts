@@ -33,6 +33,22 @@ describe('The stream multiplexer', () => {
     assert.deepEqual([into.status, out.writeBufferLength], ['open', 2 ** 20])
   })
 
+  it('does not answer small messages with window updates', async () => {
+    const [near, far] = await Promise.all([startRaw(), startRaw()])
+    let arrived = 0
+    await far.handle(PROTOCOL, async (stream) => {
+      for await (const bytes of stream) stream.send(Uint8Array.of(++arrived, bytes.byteLength))
+    })
+    const out = await near.openRaw(far, PROTOCOL)
+    const answers = out[Symbol.asyncIterator]()
+    const windowAfterMessage = async () => {
+      out.send(new Uint8Array(100))
+      await answers.next()
+      return (out as Stream & { sendWindowCapacity: number }).sendWindowCapacity
+    }
+    assert.equal((await windowAfterMessage()) - (await windowAfterMessage()), 100)
+  })
+
   it('opens no stream on a connection that was closed right after the handshake', async () => {
     const closed = await connection()
     closed.abort(new Error('refused'))

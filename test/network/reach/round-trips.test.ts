@@ -29,8 +29,9 @@ describe('Round trips', () => {
     )
   })
 
-  it('of few connections are measured at every tenth tick', () => {
-    assert.deepEqual(pinged(2, 40).flat(), [0, 1, 0, 1, 0, 1])
+  it('of few connections are measured at the tenth tick, and then at every sixtieth', () => {
+    const ticks = pinged(1, 140).flatMap((sent, tick) => (sent.length > 0 ? tick : []))
+    assert.deepEqual(ticks, [10, 70, 130])
   })
 
   for (const [does, services] of Object.entries({ answers: { ping: ping() }, refuses: {} }))

@@ -39,7 +39,7 @@ describe('A peer', () => {
   })
 
   it('with connected members only searches every five minutes, for parts of the run that were cut off', async () => {
-    assert.deepEqual(await asked(true, true, 60_000), { provided: 4, sought: 0 })
+    assert.deepEqual(await asked(true, true, 60_000), { provided: 2, sought: 0 })
     const { sought } = await asked(true, true, 30 * 60_000)
     assert(sought >= 4 && sought <= 6, `${sought} times`)
   })
