@@ -60,7 +60,11 @@ export class PeerManager {
       connected: () => connections.peers(),
       mayDial: (peer) => gater.mayDial(peer),
       isOwn: (address) => leadsToSelf(address, parts.addresses()),
-      dial: (address, signal) => connections.dial(address, { signal }),
+      dial: (address, signal, onAnswer) =>
+        connections.dial(address, {
+          signal,
+          onProgress: ({ type }) => type.startsWith('upgrader:') && onAnswer(),
+        }),
       detour: parts.detour,
       attempted: (attempt) => this.attempts.note(attempt),
     })

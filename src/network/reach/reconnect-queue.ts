@@ -49,7 +49,8 @@ export interface ReconnectOptions {
   isOwn(address: string): boolean
   /** False for peers of other runs and for misbehaving ones. */
   mayDial(peer: PeerId): boolean
-  dial(address: Multiaddr, signal: AbortSignal): Promise<unknown>
+  /** @param onAnswer is called once somebody has answered there, and the handshake begins */
+  dial(address: Multiaddr, signal: AbortSignal, onAnswer: () => void): Promise<unknown>
   /** Connects through another member. Resolves with whether that worked. */
   detour(peer: PeerId): Promise<boolean>
   attempted(attempt: Attempt): void
@@ -304,13 +305,16 @@ export class ReconnectQueue {
     timeoutMs: number,
   ): Promise<boolean> {
     const startedMs = performance.now()
-    const signal = AbortSignal.timeout(timeoutMs)
+    const late = new AbortController()
+    const timer = setTimeout(() => late.abort(), timeoutMs).unref()
     let reason = ''
     try {
-      await this.options.dial(address, signal)
+      // A handshake has libp2p's longer limit. On a full link, starting it again would only add to the queue.
+      await this.options.dial(address, late.signal, () => clearTimeout(timer))
     } catch (error) {
-      reason = signal.aborted ? 'no answer in time' : dialFailure(error)
+      reason = late.signal.aborted ? 'no answer in time' : dialFailure(error)
     }
+    clearTimeout(timer)
     if (this.#closed) return false
     const outcome = reason === '' ? 'connected' : 'failed'
     const ms = Math.round(performance.now() - startedMs)

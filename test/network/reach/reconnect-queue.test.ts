@@ -1,18 +1,23 @@
 // Whom a peer dials, when, and at which addresses.
 import assert from 'node:assert/strict'
+import { mock } from 'node:test'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { type PeerId, peerId } from '../../../src/base/ids.js'
 import { leadsToSelf } from '../../../src/network/address.js'
-import { ReconnectQueue } from '../../../src/network/reach/reconnect-queue.js'
+import { type ReconnectOptions, ReconnectQueue } from '../../../src/network/reach/reconnect-queue.js'
 import type { Attempt } from '../../../src/protocol/ports/paths.js'
 import { HIGH, LOW, MIDDLE } from '../ordered-ids.js'
 
 describe('The reconnect queue', () => {
   const address = (port: number) => multiaddr(`/ip4/127.0.0.1/tcp/${port}`)
 
-  function dialing({ foreign = [] as PeerId[], answers = true } = {}) {
+  function dialing({
+    foreign = [],
+    answers = true,
+    ...replaced
+  }: { foreign?: PeerId[]; answers?: boolean } & Partial<ReconnectOptions> = {}) {
     const addresses: string[] = []
     const detours: PeerId[] = []
     const attempts: Attempt[] = []
@@ -37,6 +42,7 @@ describe('The reconnect queue', () => {
       // No member ever answers.
       detour: (peer) => new Promise(() => detours.push(peer)),
       attempted: (attempt) => attempts.push(attempt),
+      ...replaced,
     })
     const dialed = async (times: number) => {
       while (addresses.length < times) {
@@ -49,6 +55,30 @@ describe('The reconnect queue', () => {
     }
     return { queue, connected, dialed, attempts, onEachDial, addresses, detours }
   }
+
+  it('gives up an address where nobody answers, but not a slow handshake', async () => {
+    mock.timers.enable({ apis: ['setTimeout'] })
+    try {
+      const signals: AbortSignal[] = []
+      const { queue } = dialing({
+        dial: (address, signal, onAnswer) => {
+          if (String(address).endsWith(HIGH)) onAnswer()
+          return new Promise(() => signals.push(signal))
+        },
+      })
+      for (const peer of [MIDDLE, HIGH]) queue.connectTo(peer, ['/ip4/127.0.0.1/tcp/3'], 'exchange')
+      mock.timers.tick(0)
+      await new Promise(setImmediate)
+      mock.timers.tick(10_000)
+      queue.close()
+      assert.deepEqual(
+        signals.map(({ aborted }) => aborted),
+        [true, false],
+      )
+    } finally {
+      mock.timers.reset()
+    }
+  })
 
   it('looks for one detour at a time, only to needed peers, and keeps dialing meanwhile', async () => {
     const { queue, dialed, detours } = dialing({ answers: false })
