@@ -18,7 +18,11 @@ const STREAMING_ON_THIN = `${STREAMING} --rate 0.025 --batches 1.25 --local-step
 const contestantSettings: Readonly<
   Record<ContestantName, { readonly thin: Settings } & Partial<Record<LineName, Settings>>>
 > = {
-  skein: { thin: { file: 'race', length: 1800 } },
+  skein: {
+    thin: { file: 'race', length: 1400 },
+    trickle: { file: 'race', length: 1050 },
+    churn: { file: 'race', length: 1700 },
+  },
   alone: { thin: { file: 'solo', length: 950 } },
   torchft: {
     thin: { args: STREAMING_ON_THIN, length: 210 },

@@ -33,8 +33,8 @@ class Job:
         self.described, self.inner = described["model"], described["inner"]
         steps = described["secondsPerStep"]
         self.workers, self.step_seconds = len(steps), steps[worker] * described["muonCost"]
-        # Muon's part of that time does not grow with the batch size.
-        self.gradient_seconds = steps[worker]
+        # The rest of that time does not grow with the batch size, as for skein's workers.
+        self.gradient_seconds = self.step_seconds * (1 - described["fixedShare"])
         self.speed = min(steps) / steps[worker]
         self.changes, self.began = described["paceChanges"][worker], time.time()
         self.context = self.described["sizes"]["context"]

@@ -10,7 +10,7 @@ import { openSplit } from '../../../base/node/token-file.js'
 import { UserError } from '../../../base/user-error.js'
 import { dataShape, loadDataset } from '../../../peer/dataset/load-dataset.js'
 import { readSwarmFile } from '../../../peer/options/swarm-source.js'
-import { stepCost } from '../../../protocol/inner/muon-work.js'
+import { fixedShareOfStep, stepCost } from '../../../protocol/inner/muon-work.js'
 import { createDataLoader } from '../../../protocol/inner/reading.js'
 import { assignment } from '../../../protocol/swarmfile/assignments.js'
 import { paceChanges, secondsPerStep } from '../../../protocol/swarmfile/devices.js'
@@ -184,6 +184,7 @@ async function writeJob(folder: string, file: SwarmFile): Promise<void> {
     secondsPerStep: file.peers.map((peer) => secondsPerStep(file, peer)),
     paceChanges: file.peers.map((peer) => paceChanges(file, peer)),
     muonCost: stepCost(run),
+    fixedShare: fixedShareOfStep(run),
   }
   mkdirSync(folder)
   await writeFile(join(folder, 'job.json'), JSON.stringify(job))
