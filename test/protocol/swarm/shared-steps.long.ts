@@ -128,6 +128,20 @@ describe('Shared steps', () => {
     assert.ok(own.filter(({ sharing }) => sharing).length < own.length / 10)
   })
 
+  it('go on if machines trade their speeds, and the shares follow', async () => {
+    const { swarm, rounds, choices } = cluster({ stop: { minutes: 2 } }, { devices: twoClusters })
+    const shareOf = (name: string) =>
+      rounds().findLast(({ worker }) => worker === swarm.peer(name).id)?.plan?.batch?.share ?? 1
+    await swarm.run(30_000)
+    for (const [name, secondsPerStep] of [
+      ['peer-0', 0.2],
+      ['peer-2', 0.1],
+    ] as const)
+      Object.assign(swarm.peer(name), { device: { ...swarm.peer(name).device, secondsPerStep } })
+    await swarm.run(45_000)
+    assert.deepEqual([choices(), shareOf('peer-0'), shareOf('peer-2')], [['shared,shared'], 0.5, 1])
+  })
+
   it('are given up at once if a machine lacks the memory, which is named once', async () => {
     const devices = equalDevices(3).map((device, i) => ({ ...device, lacksMemory: i === 2 }))
     const { swarm, choices, finished } = cluster({ stop: { steps: 8_000 } }, { devices })

@@ -28,14 +28,18 @@ export function reviewSharedRound(ctx: StepContext, team: readonly JudgedPart[])
   const members = parts.map(({ round }) => memberOf(lead.proposed, round.worker))
   const cluster = placeOf(members[0], lead.proposed)
   const known = lead.times.sharing.get(cluster) ?? { exchangesMs: [], dissenters: [] }
-  if (reasonForPause(lead, cluster) !== null) return
+  if (reasonForPause(lead, setup, cluster) !== null) return
   const remember = (record: SharingRecord) =>
     changeTimes(ctx, { sharing: lead.times.sharing.set(cluster, record) })
-  const pauseFor = (reason: StepChoice, faulty: readonly PeerId[] = []) => {
+  const pauseFor = (
+    reason: StepChoice,
+    faulty: readonly PeerId[] = [],
+    exchangesMs: readonly number[] = [],
+  ) => {
     const { first, factor, most } = pauseWindows
     const windows = Math.min(most, factor * (known.pause?.windows ?? first / factor))
     remember({
-      exchangesMs: [],
+      exchangesMs,
       dissenters: [],
       pause: { reason, faulty, windows, until: lead.proposed.window + windows },
     })
@@ -48,9 +52,11 @@ export function reviewSharedRound(ctx: StepContext, team: readonly JudgedPart[])
   const faulty = judgeFaults(ctx, cluster, corruptIn(team, parts), dissenters)
   if (faulty.length > 0) return pauseFor('corrupt', faulty)
   const division = divisionOf(members, setup)
-  if (division === null) return
+  // The others have waited in vain for a member that is lost.
+  if (division === null || parts.length < parts[0].round.sharing!.members.length)
+    return remember({ ...known, dissenters })
   const { isTooSlow, exchangesMs } = judgeSpeed(parts, known, division)
-  if (isTooSlow && !setup.run.inner.shareSteps) return pauseFor('slow-network')
+  if (isTooSlow && !setup.run.inner.shareSteps) return pauseFor('slow-network', [], [typicalOf(exchangesMs)])
   remember({ ...known, dissenters, exchangesMs })
 }
 
@@ -85,13 +91,14 @@ function judgeFaults(
   return faulty
 }
 
-/** What an exchange took in each of the latest rounds, and whether that is more than sharing gains. */
+/**
+ * What an exchange took in each of the latest rounds, and whether that is more than sharing gains. The others also wait
+ * for the slowest member, which new shares will mend, so only the shortest wait is the network's.
+ */
 function judgeSpeed(parts: readonly JudgedPart[], known: SharingRecord, division: Division) {
-  const stepMs = mean(
-    parts.map(({ part: { speed, shared } }) => 1000 / speed + shared!.ms / Math.max(1, shared!.steps)),
-  )
+  const waitsMs = parts.map(({ part: { shared } }) => shared!.ms / shared!.steps)
   // A team that does not get together loses as much as one whose exchange takes a whole step.
-  const latestMs = stepsIn(parts) > 0 ? Math.max(0, stepMs - division.stepMs) : division.stepMs
+  const latestMs = stepsIn(parts) > 0 ? Math.min(...waitsMs) : division.stepMs
   const exchangesMs = [...known.exchangesMs, latestMs].slice(-roundsJudged)
   return { exchangesMs, isTooSlow: exchangesMs.length > 1 && division.speedup(typicalOf(exchangesMs)) < 1 }
 }

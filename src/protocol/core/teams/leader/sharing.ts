@@ -43,6 +43,9 @@ const minSpeedupForTrial = 1.05
 /** Committing and storing a round may take this long on any network, so only the rest of an overhead is the link's. */
 const commitMs = 200
 
+/** A member that slows down holds up the whole team, so shares follow fewer rounds than other estimates do. */
+const roundsForShares = 3
+
 /** A team that shares its steps. */
 export interface SharedTeam {
   /** The share of a batch of each member that takes part. */
@@ -78,7 +81,10 @@ const crossesLinks = (ledger: LedgerState, run: RunConfig): boolean =>
 
 export const divisionOf = (members: readonly Member[], { run }: PeerSetup): Division | null =>
   divideBatch(
-    members.map((member) => ({ stepMs: 1000 / (speedOf(member) ?? 0), batch: member.batch })),
+    members.map((member) => ({
+      stepMs: 1000 / (speedOf({ ...member, speeds: member.speeds.slice(-roundsForShares) }) ?? 0),
+      batch: member.batch,
+    })),
     run,
   )
 
@@ -112,10 +118,19 @@ export function chooseSharing(ctx: StepContext, lead: LeaderState): TeamChoice[]
   })
 }
 
-/** Why a cluster takes a break from sharing, if it does. The others go on once a faulty machine is refused or gone. */
-export function reasonForPause({ proposed, times }: LeaderState, cluster: string): StepChoice | null {
-  const { pause } = times.sharing.get(cluster) ?? {}
+/**
+ * Why a cluster takes a break from sharing, if it does. The others go on once a faulty machine is refused or gone, and a
+ * slow exchange counts only while its machines and their speeds gain nothing by it.
+ */
+export function reasonForPause(lead: LeaderState, setup: PeerSetup, cluster: string): StepChoice | null {
+  const { proposed, times } = lead
+  const { pause, exchangesMs = [] } = times.sharing.get(cluster) ?? {}
   if (pause === undefined || proposed.window >= pause.until) return null
+  if (pause.reason === 'slow-network') {
+    const division = divisionOf(clustersOf(lead).get(cluster) ?? [], setup)
+    if (division === null || division.speedup(0) < minSpeedupForTrial) return 'unequal'
+    if (division.speedup(typicalOf(exchangesMs)) >= minSpeedupForTrial) return null
+  }
   if (pause.reason !== 'corrupt') return pause.reason
   const isUndecided = (member?: Member) => member?.present && member.refusals === 0
   return pause.faulty.some((id) => isUndecided(proposed.members.get(id))) ? 'corrupt' : null
@@ -128,7 +143,7 @@ function choiceFor(
   state: PeerState,
 ): StepChoice | null {
   const [{ proposed, times }, { setup }] = [lead, state]
-  const reason = reasonForPause(lead, cluster)
+  const reason = reasonForPause(lead, setup, cluster)
   if (reason !== null) return reason
   const division = divisionOf(members, setup)
   if (division === null) return 'unequal'
