@@ -29,6 +29,8 @@ export interface ReplicaProgress {
   readonly answeredBeatAt: number
   /** The shortest time in which the replica has answered a heartbeat. */
   readonly roundTripMs?: number
+  /** The time in which it has answered the latest. */
+  readonly latestTripMs?: number
   /** When the replica's current streak of answered heartbeats began. It needs a long streak to become a voter. */
   readonly steadySince: number
   /** How many versions the replica's outer state lagged in its latest pulse; null if it has reported no state. */
@@ -187,7 +189,7 @@ export interface BenchmarkState {
 
 /** How the shared steps of a cluster have gone. */
 export interface SharingRecord {
-  /** By how much a step took longer than its slowest member should need, in each of the latest rounds. */
+  /** How long an exchange of gradients took, in each of the latest rounds. */
   readonly exchangesMs: readonly number[]
   /** The members whose gradients or norms disagreed with the others', in each of those rounds. */
   readonly dissenters: readonly (readonly PeerId[])[]
@@ -215,6 +217,8 @@ export interface TimesState {
   readonly overheads: readonly number[]
   /** The same overheads, by worker. A worker has no entry until this leader has timed one of its rounds. */
   readonly overheadsByWorker: Table<PeerId, readonly number[]>
+  /** With sparse updates, the longest overhead that the dense ones before them had. */
+  readonly denseOverheadMs?: number
   /**
    * Each worker's overheads without the delay that a busy processor caused. They are kept only if the batch is split.
    */

@@ -26,6 +26,8 @@ export interface Links {
   readonly codec: CodecName
   /** Bounds on the part of an overhead that does not depend on the bytes. */
   readonly latency: { readonly least: number; readonly most: number }
+  /** The longest overhead before the updates became sparse, if they were dense once. */
+  readonly denseOverhead?: number
   /** Whether the measurements so far suffice for each kind of change. */
   readonly allow: { readonly sparser: boolean; readonly denser: boolean; readonly otherClusters: boolean }
 }
@@ -45,13 +47,11 @@ export const maxTransferShare = 0.65
 export const denseTransferShare = 0.5
 /** A round with each codec does as much harm as one of this many times its length with exact updates. */
 const lags = { int2: 1, sparse: 2.4 }
-/** In a run of T steps, a delay of D leaves n machines the speed of n ** power * exp(-harm * (1 - 1 / n) * D / T). */
-const model = { power: 0.4, harm: 25 }
 /**
- * With sparse updates, the model is about 14 rounds behind the workers, and what is unsent at the end is lost. So a run
- * needs this many rounds. A cluster that trains alone gains nothing by them.
+ * In a run of T steps, a delay of D leaves n machines the speed of n ** power * exp(-harm * (1 - 1 / n) * D / T). Links
+ * that need sparse updates or longer rounds at all leave only a share of that.
  */
-const minSparseRounds = 40
+const model = { power: 0.45, harm: 25, onSlowLinks: 0.88 }
 /** Measurements are noisy and a return may cost a snapshot, so fewer clusters have to promise this much more. */
 const minGain = 1.05
 /** Updates that leave at different times do not queue, so a link may be this much fuller than the overheads show. */
@@ -60,6 +60,8 @@ const denserMargin = 1.5
 const outlierFactor = 10
 /** A replica costs two vectors, which are worth fetching if they take less than a third of what is left of the run. */
 const snapshotCost = 2 * 3
+/** A cluster that returns upsets the rounds until its link is measured, so this many steps have to be left. */
+const recallSteps = 500
 /** The voters are in this many clusters, and get every update. */
 const votingClusters = 3
 
@@ -69,7 +71,10 @@ const bytesOf = (codec: CodecName): number => codecOf(codec, 1).encodedBytes(2 *
 export function overheadWith(codec: CodecName, measured: number, links: Links, recipients = 1): number {
   const factor = (recipients * bytesOf(codec)) / bytesOf(links.codec)
   const latency = Math.min(measured, links.latency[factor > 1 ? 'least' : 'most'])
-  return latency + factor * (measured - latency)
+  const predicted = latency + factor * (measured - latency)
+  // The ledger's entries may take more of a link than the sparse updates of a small model do, and they do not grow.
+  const known = codec === 'int2' && links.codec === 'sparse' ? links.denseOverhead : undefined
+  return Math.min(predicted, recipients * Math.max(measured, known ?? Infinity))
 }
 
 /**
@@ -81,12 +86,12 @@ export function chooseExchange(links: Links, usual: number, length: number, left
     selectionsOf(links, codec === 'sparse').map((training) => {
       const option = forecast(links, codec as CodecName, training)
       const steps = Math.max(usual / lag, option.neededSteps)
-      // The first measurements are too high, so they do not end sparse updates.
-      const isKnown = links.allow.otherClusters || left < length / 2
-      const wouldLag =
-        codec === 'sparse' && (training.length === 1 || (isKnown && steps > length / minSparseRounds))
-      const isPossible = option.isAllowed && option.snapshotSteps <= left && !wouldLag
-      const progress = isPossible ? progressOf(training, (lag * steps - usual) / length) / option.minGain : 0
+      // A cluster that trains alone gains nothing by short rounds.
+      const isUseful = codec !== 'sparse' || training.length > 1
+      const isPossible = isUseful && option.isAllowed && option.setupSteps <= left
+      const isSlow = training.length > 1 && (codec === 'sparse' || steps > usual)
+      const speed = (isSlow ? model.onSlowLinks : 1) * progressOf(training, (lag * steps - usual) / length)
+      const progress = isPossible ? speed / option.minGain : 0
       return { ...option, progress, localSteps: Math.ceil(Math.max(usual / lag, option.firstSteps)) }
     }),
   )
@@ -133,6 +138,7 @@ function forecast(links: Links, codec: CodecName, training: readonly LinkedClust
   const stepsWith = (factor: number) => overheadWith(codec, overhead, links, factor) / share
   const lacking = codec === 'sparse' ? training.filter((one) => !one.hasReplica) : []
   const isSame = training.length === current.length && training.every((one) => !one.isOnStandby)
+  const recalls = current.length > 0 && training.some((one) => one.isOnStandby)
   const mayBeDenser = training.length === 1 || (allow.denser && isSame)
   return {
     ...{ codec, training, lacking },
@@ -141,13 +147,22 @@ function forecast(links: Links, codec: CodecName, training: readonly LinkedClust
     neededSteps: stepsWith(traffic * (isDenser ? denserMargin : 1)),
     /** Clusters that are left out get updates for a few more rounds. */
     firstSteps: stepsWith(Math.max(1, traffic)),
-    snapshotSteps: (snapshotCost * lacking.length * overheadWith('fp32', overhead, links)) / recipients,
+    setupSteps: Math.max(
+      recalls ? recallSteps : 0,
+      (snapshotCost * lacking.length * overheadWith('fp32', overhead, links)) / recipients,
+    ),
   }
 }
 
-/** @param delay beyond that on fast links, as a share of the run */
+/**
+ * An update counts by its length and by its weight, which both follow its cluster's speed, and its noise by the root of
+ * the length. So slow clusters add less than their share of the steps.
+ *
+ * @param delay beyond that on fast links, as a share of the run
+ */
 function progressOf(clusters: readonly LinkedCluster[], delay: number): number {
   const fastest = Math.max(...clusters.map(({ speed }) => speed))
-  const machines = sum(clusters.map(({ speed }) => speed)) / fastest
+  const moment = (order: number) => sum(clusters.map(({ speed }) => (speed / fastest) ** order))
+  const machines = moment(2) ** 2 / moment(3)
   return fastest * machines ** model.power * Math.exp(-model.harm * (1 - 1 / machines) * delay)
 }

@@ -69,7 +69,11 @@ export function choosesOverlap(facts: RunFacts, codec?: CodecName): boolean {
     pause + medianOverhead(facts),
     ...(links?.clusters ?? []).map(({ overhead }) => overhead),
   )
-  const pays = codec === 'sparse' || (workers.length > 1 && wait >= minWaitForOverlap)
+  // The first round between clusters waits for the slowest link, which it measures.
+  const pays =
+    codec === 'sparse' ||
+    links?.allow.sparser === false ||
+    ((workers.length > 1 || links !== undefined) && wait >= minWaitForOverlap)
   const isPossible = workers.length <= maxFullMesh && horizon?.by !== 'versions' && !run.inner.split
   return run.inner.overlap ?? (pays && isPossible && allows(run, 'overlap'))
 }

@@ -119,11 +119,11 @@ function nextEpochFactor(
 /**
  * Chooses the outer learning rate and momentum. The mean of more machines is less noisy, so it tolerates more momentum.
  * A single machine gets rate 1 and no momentum, which adopts its parameters unchanged. Sparse updates are late already,
- * so a higher rate replaces most of their momentum.
+ * so a higher rate replaces most of their momentum. It is higher for many machines, whose updates rarely coincide.
  */
 function chooseOuterStep(machines: number, codec?: CodecName): { rate: number; momentum: number } {
   const together = 1 - 1 / machines
-  const [rate, momentum] = codec === 'sparse' ? [0.7, 0.25] : [-0.2, 0.72]
+  const [rate, momentum] = codec === 'sparse' ? [Math.min(0.7, 1.25 * together ** 2), 0.25] : [-0.2, 0.72]
   return { rate: toTwoDigits(1 + rate * together), momentum: toTwoDigits(momentum * together) }
 }
 

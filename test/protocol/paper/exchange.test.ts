@@ -53,6 +53,14 @@ describe('The exchange between clusters', () => {
     assert.equal(chosen(equal(2, 0.6), { codec: 'sparse' }).codec, 'int2')
   })
 
+  it('becomes dense again if sparse updates have taken as long, as other traffic then fills the link', () => {
+    const more = { codec: 'sparse', allow: { ...allow, otherClusters: false } } as const
+    assert.deepEqual(
+      [undefined, 12].map((denseOverhead) => chosen(equal(2, 12), { ...more, denseOverhead }).codec),
+      ['sparse', 'int2'],
+    )
+  })
+
   it('leaves out the slowest clusters if their traffic costs more than they add, but not on first measurements', () => {
     const clusters = equal(9, 15).map((one, i) => ({ ...one, speed: i < 3 ? 1 : 0.4 }))
     assert.deepEqual(chosen(clusters, { codec: 'sparse' }).standby, ['c3', 'c4', 'c5', 'c6', 'c7', 'c8'])
@@ -62,13 +70,26 @@ describe('The exchange between clusters', () => {
     )
   })
 
-  it('is not sparse if the run would end with much of its progress unsent', () => {
+  it('is not sparse for a cluster that trains alone', () => {
     const alone = equal(2, 3).with(1, { ...equal(2, 3)[1], speed: 0.01, isOnStandby: true })
     const early = { codec: 'sparse', allow: { sparser: true, denser: false, otherClusters: false } } as const
     assert.equal(chosen(alone, early).codec, 'int2')
+  })
+
+  it('leaves one cluster to train alone if much slower ones would add less than sparse updates cost', () => {
+    const withOthersAt = (speed: number) =>
+      equal(3, 5).map((one, i) => ({ ...one, speed: i === 0 ? 1 : speed }))
     assert.deepEqual(
-      [800, 300].map((left) => chosen(equal(2, 20), early, 800, left).codec),
-      ['sparse', 'int2'],
+      [0.9, 0.3].map((speed) => chosen(withOthersAt(speed), { codec: 'sparse' }).standby),
+      [undefined, ['c1', 'c2']],
+    )
+  })
+
+  it('recalls no cluster shortly before the end', () => {
+    const clusters = equal(2, 1).with(1, { ...equal(2, 1)[1], isOnStandby: true })
+    assert.deepEqual(
+      [800, 200].map((left) => chosen(clusters, {}, 2_000, left).standby),
+      [undefined, ['c1']],
     )
   })
 

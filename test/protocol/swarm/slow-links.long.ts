@@ -1,6 +1,6 @@
 // On slow links between clusters, the leader sends sparse updates and leaves out the clusters that would not pay.
 import assert from 'node:assert/strict'
-import { sum } from '../../../src/base/statistics.js'
+import { median, sum } from '../../../src/base/statistics.js'
 import type { Device } from '../../../src/lab/simulator/peer.js'
 import { presentReplicas } from '../../../src/protocol/core/ledger/ledger.js'
 import { LinkQueues } from '../../../src/protocol/swarmfile/link-queues.js'
@@ -104,6 +104,32 @@ describe('Slow links between clusters', () => {
     swarm.start('peer-4')
     await swarm.run(120_000)
     assert.deepEqual([tuning().codec, replicas().length, appliedSince(swarm, 110_000).size], ['sparse', 5, 5])
+  })
+
+  it('are not flooded with short rounds if one cannot meet the deadline that the user has set', async () => {
+    const { swarm, entries } = swarmOn(0.1, scattered(1, 1), {
+      ...{ localSteps: 10, given: ['inner.learningRate', 'localSteps'] },
+      inner: { batch: 8, learningRate: 0.002, overlap: true },
+    })
+    await swarm.startAll().run(60_000)
+    const own = entries('apply').filter(({ worker }) => worker === swarm.peer('peer-0').id)
+    assert.ok(median(own.map(({ steps }) => steps)) >= 8)
+  })
+
+  it('are measured once every replica has the model, while the workers train on', async () => {
+    const { swarm, entries } = swarmOn(0.6, scattered(1, 1, 1, 1))
+    await swarm.startAll().run(10_000)
+    const first = entries('assign')
+      .slice(0, 4)
+      .map(({ assignment }) => assignment)
+    assert.ok(first.every(({ plan }) => plan?.ahead))
+    const steps = first.map(({ id }) => entries('apply').find(({ assignment }) => assignment === id)?.steps)
+    assert.deepEqual(new Set(steps), new Set([first[0].steps]))
+    const beganAt = swarm.of('assigned')[0].at
+    for (const { id } of first) {
+      const { at } = swarm.of('contributed').find(({ assignment }) => assignment === id)!
+      assert.ok(at - beganAt < 1_100 * secondsPerStep * first[0].steps + 20, `${at - beganAt}`)
+    }
   })
 
   it('keep the codec and the replicas that the user has chosen', async () => {

@@ -187,6 +187,8 @@ export function onPulse(ctx: StepContext, from: PeerId, pulse: Pulse): void {
     notePulse(ctx, from, pulse)
     resendLost(ctx, from, pulse)
     if (wasLeaseExpired && holdsLease(ctx)) resumePending(ctx)
+    // The first rounds may be waiting for this replica.
+    else if (lead.proposed.window === 0) assignIfDue(ctx)
   }
   if (lead.proposed.members.get(from)?.present !== true) return
   noteHeardFrom(ctx, from)
@@ -206,11 +208,11 @@ export function onPulse(ctx: StepContext, from: PeerId, pulse: Pulse): void {
   const open = openAssignmentsOf(lead.proposed, from)
   // A leader that has just taken over, or was away, does not know which workers wait for work.
   if (open.length === 0) return pulse.phase === 'idle' ? addIdleWorker(ctx, from) : undefined
-  // Gossip usually takes a few ms. An assignment that its worker does not list a heartbeat later was lost.
+  // An assignment was lost if the answer to a heartbeat that was sent well after it does not list it.
   for (const assignment of open)
     if (
       !pulse.assignments.includes(assignment.id) &&
-      ctx.at - assignmentTime(lead, assignment.id) >= heartbeatMs
+      pulse.beat - assignmentTime(lead, assignment.id) >= heartbeatMs
     )
       resendAssignment(ctx, from, assignment)
 }

@@ -162,6 +162,7 @@ export function notePulse(ctx: StepContext, from: PeerId, { beat, held }: Pulse)
   changeProgress(ctx, from, {
     answeredBeatAt: beat,
     roundTripMs: Math.min(known.roundTripMs ?? Infinity, ctx.at - beat),
+    latestTripMs: ctx.at - beat,
     versionsBehind: held === null ? null : lead.proposed.version - held.version,
     ...(hasMissedBeats && { steadySince: ctx.at }),
   })

@@ -18,7 +18,7 @@ import { isWindingUp, stopIfDue } from '../stop.js'
 import { tuneIfDue } from './applying-recipe.js'
 import { assign, assignTeam } from './assignments.js'
 import { prepareBroadcast } from './broadcasting.js'
-import { isGathered, mayBegin } from './gathering.js'
+import { hasStartPeers, isGathered, mayBegin } from './gathering.js'
 import { closeWindow } from './idle-workers.js'
 import { beginRounds, conditionsAhead, isWindowAwaited, windowMs } from './planning.js'
 import { expectedEnd, timingsOf } from './round-times.js'
@@ -82,7 +82,8 @@ export function onGraceOver(ctx: StepContext): void {
 export function endLongWaits(ctx: StepContext): void {
   const { lead } = ctx.state
   if (lead === null) return
-  const waitingSince = lead.rounds.idle.length === 0 ? null : (lead.rounds.waitingSince ?? ctx.at)
+  const isWaiting = lead.rounds.idle.length > 0 && hasStartPeers(ctx)
+  const waitingSince = isWaiting ? (lead.rounds.waitingSince ?? ctx.at) : null
   if (waitingSince !== lead.rounds.waitingSince) return changeRounds(ctx, { waitingSince })
   if (haveWaitedEnough(ctx)) changeRounds(ctx, { closing: true })
   else if (!lead.proposed.open.some((round) => isInOvertime(lead, round, ctx.at))) return

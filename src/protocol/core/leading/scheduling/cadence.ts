@@ -42,15 +42,18 @@ export function waitMs({ dueAt, everyMs }: Cadence, at: number, overlaps = false
 
 /**
  * How long before a deadline a worker with overlap sends its contribution. One from the leader's cluster has no way to
- * go to the leader, but the replicas in other clusters need it before their next round, so it leaves with theirs.
+ * go to the leader, but the replicas in other clusters need it before their next round, so it leaves with theirs. Replicas
+ * that cannot meet the deadline do not count: nobody waits for them, so ever shorter rounds would flood their links.
  */
-function leadTimeMs(lead: LeaderState, worker: PeerId): number {
+function leadTimeMs(lead: LeaderState, worker: PeerId, everyMs: number): number {
   const { proposed } = lead
   const { cluster } = memberOf(proposed, worker)
-  if (proposed.leader === null || cluster !== memberOf(proposed, proposed.leader).cluster)
-    return medianOverheadMs(lead, worker)
-  const remote = presentReplicas(proposed).filter((one) => one.cluster !== cluster && trains(one))
-  return Math.max(medianOverheadMs(lead, worker), median(remote.map(({ id }) => medianOverheadMs(lead, id))))
+  const ownMs = medianOverheadMs(lead, worker)
+  if (proposed.leader === null || cluster !== memberOf(proposed, proposed.leader).cluster) return ownMs
+  const remoteMs = presentReplicas(proposed)
+    .filter((one) => one.cluster !== cluster && trains(one))
+    .map(({ id }) => medianOverheadMs(lead, id))
+  return Math.max(ownMs, median(remoteMs.filter((ms) => ms < everyMs)))
 }
 
 /**
@@ -68,7 +71,8 @@ export function planTimedRound(
 ) {
   const fastest = fastestOf(lead.proposed) ?? (1000 * steps) / everyMs
   const stepMsOf = (id: PeerId) => sharedStepMs ?? 1000 / (speedOf(memberOf(lead.proposed, id)) ?? fastest)
-  const msUntilDue = (id: PeerId) => dueAt - at - (overlaps ? leadTimeMs : medianOverheadMs)(lead, id)
+  const msUntilDue = (id: PeerId) =>
+    dueAt - at - (overlaps ? leadTimeMs(lead, id, everyMs) : medianOverheadMs(lead, id))
   const stepMs = stepMsOf(worker)
   const minTrainingMs = Math.max(
     stepMsOf(head) / (1 + maxOverrunShare),
@@ -85,7 +89,7 @@ export function planTimedRound(
   )
   return {
     forMs,
-    steps: stepsIn(forMs + (overlaps ? leadTimeMs(lead, worker) : 0), stepMs),
+    steps: stepsIn(forMs + (overlaps ? leadTimeMs(lead, worker, everyMs) : 0), stepMs),
     isDue: skippedDeadlines === 0,
     /** The time from now to the round's deadline, in steps of the fastest worker. */
     span: ((dueAt - at) / everyMs + skippedDeadlines) * steps,

@@ -1,8 +1,11 @@
 // Decides whether enough workers have joined for the first rounds, and tells the user while some are missing.
 
 import { isPrivate } from '../../../swarmfile/private.js'
+import { gatherMs, heartbeatMs } from '../../deadlines.js'
+import type { ReplicaProgress } from '../../leader-state.js'
 import { type LedgerState, presentMembers, siteOf } from '../../ledger/ledger.js'
 import { changeRounds, type StepContext, warn } from '../../step-context.js'
+import { fitsLinks } from './links.js'
 
 /** Whether enough workers have joined to begin the run, or the usual time for that is over. */
 export function isGathered({ state: { lead, setup } }: StepContext): boolean {
@@ -34,7 +37,23 @@ function awaitsStartPeers({ state: { lead, setup } }: StepContext): boolean {
   return lead.proposed.window === 0 && sitesPresent(lead.proposed) < setup.run.startPeers
 }
 
-export const mayBegin = (ctx: StepContext): boolean => isGathered(ctx) && !awaitsStartPeers(ctx)
+/**
+ * Whether the first rounds wait for the replicas to have version 0 and to answer promptly. While peers connect to each
+ * other, they fill a slow link, and rounds that measured it then would make the whole run far too cautious.
+ */
+function awaitsQuietLinks({ state: { lead, setup }, at }: StepContext): boolean {
+  if (lead === null || lead.proposed.window > 0 || setup.run.warmStart !== undefined) return false
+  const waitedMs = at - (lead.rounds.waitingSince ?? at)
+  const isBusy = ({ versionsBehind, latestTripMs = Infinity }: ReplicaProgress) =>
+    versionsBehind === null || latestTripMs > heartbeatMs
+  return (
+    fitsLinks(lead.proposed, setup.run) && waitedMs < gatherMs && Object.values(lead.progress).some(isBusy)
+  )
+}
+
+export const hasStartPeers = (ctx: StepContext): boolean => isGathered(ctx) && !awaitsStartPeers(ctx)
+
+export const mayBegin = (ctx: StepContext): boolean => hasStartPeers(ctx) && !awaitsQuietLinks(ctx)
 
 /**
  * Tells the user how many of `startPeers` workers are present, after the usual time to join and whenever the number

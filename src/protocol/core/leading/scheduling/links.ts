@@ -91,6 +91,7 @@ export function measureLinks(
   return {
     clusters,
     codec,
+    denseOverhead: times.denseOverheadMs && stepsPerMs * times.denseOverheadMs,
     // A contribution needs one round trip, and its commit may need another.
     latency: {
       least: stepsPerMs * roundTripMs,
@@ -135,6 +136,10 @@ export function convertOverheads(
   const converted = (known: readonly number[]) =>
     known.map((ms) => overheadWith(codec, ms * stepsPerMs, links) / stepsPerMs)
   changeTimes(ctx, {
+    denseOverheadMs:
+      codec === 'sparse'
+        ? Math.max(...links.clusters.map(({ overhead }) => overhead)) / stepsPerMs
+        : undefined,
     overheads: converted(lead.times.overheads),
     overheadsByWorker: lead.times.overheadsByWorker.map((known) => converted(known.slice(-2))),
     timings: [],
