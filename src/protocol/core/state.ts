@@ -264,6 +264,8 @@ export interface TeamCollection extends Team {
   readonly ready: readonly { readonly manifest: Manifest; readonly at: number }[]
   /** Whether averaging has begun. Parts that finish later are left out. */
   readonly isClosed: boolean
+  /** The rounds of connected members that were unfinished then. */
+  readonly late?: readonly AssignmentId[]
   /** The norm per local step that the learning rates allow a part to have. */
   readonly allowedStepNorm: number
   /** The machines of a site that share their steps, in the order in which the reports name them. */

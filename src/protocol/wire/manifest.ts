@@ -40,6 +40,7 @@ export const manifestSchema = exactly<Manifest>()(
     chunks: z.array(hashSchema).min(1).max(MAX_CHUNKS).readonly(),
     parts: z.array(partSchema).min(1).max(maxTeam).readonly().optional(),
     invalid: z.array(assignmentIdSchema).max(maxTeam).readonly().optional(),
+    late: z.array(assignmentIdSchema).max(maxTeam).readonly().optional(),
     signs: z.string().length(signedValues).optional(),
     staysInSite: z.literal(true).optional(),
     apart: z.strictObject({ ...apartFields, measured: measuredSchema.optional() }).optional(),

@@ -217,7 +217,7 @@ export const lawMutants: readonly LawMutant[] = [
     rule: 'a doubted machine is in no team',
     law: 'a machine that sends nonsense of the usual size cannot hide in the average',
     file: 'teams/leader/forming.js',
-    code: 'isDoubted(ctx, id)',
+    code: 'isDoubted(ctx, id, disagrees)',
     instead: 'false',
   },
   {

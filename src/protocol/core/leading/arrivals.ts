@@ -47,6 +47,7 @@ import {
   stepsProblem,
 } from '../teams/leader/judging.js'
 import { reviewSharedRound } from '../teams/leader/reviewing.js'
+import { dropLateRounds } from '../teams/leader/stragglers.js'
 import { laterTransferFactor } from './membership/quick-join.js'
 import { revokeIfBroken } from './membership/revoking.js'
 import { holdsLease, nameOf, propose, sendEntries } from './raft/proposals.js'
@@ -152,6 +153,7 @@ function orderContribution(ctx: StepContext, arrival: Arrival): void {
   // After shared steps the parts are nearly equal, which says nothing about how well the machines agree.
   if (rounds.some(({ sharing }) => sharing !== undefined)) reviewSharedRound(ctx, team)
   else compareTeammates(ctx, team)
+  const dropped = dropLateRounds(ctx, assignment, manifest)
   const chosen = outerStepFor(ctx, rounds, staleness)
   proposeApply(ctx, manifest, team, {
     ...(assignment.fragment !== undefined && { fragment: assignment.fragment }),
@@ -159,6 +161,7 @@ function orderContribution(ctx: StepContext, arrival: Arrival): void {
     weight: weight * (chosen?.weight ?? shareOfTeam(rounds, lead.proposed, setup.run)),
     ...scheduledOuterRate(setup, assignment),
   })
+  onRoundSettled(ctx, ...rounds.map(({ worker }) => worker), ...dropped)
   if (isPrivate(setup.run)) refuseInvalidParts(ctx, assignment, manifest)
 }
 
@@ -224,6 +227,7 @@ function orderMerge(ctx: StepContext, round: Assignment, manifest: Manifest, pro
     weight: 1,
     apart: mergeRecord(from, manifest.apart, lead.proposed),
   })
+  onRoundSettled(ctx, from)
 }
 
 /** Fields of an apply entry that do not come from the manifest. */
@@ -257,7 +261,6 @@ function proposeApply(
   })
   // The stop rule is checked at once, so that the contribution that reaches a limit is the last one applied.
   stopIfDue(ctx)
-  onRoundSettled(ctx, ...team.map(({ round }) => round.worker))
 }
 
 /**

@@ -42,6 +42,8 @@ export interface Manifest {
   readonly parts?: readonly Part[]
   /** In a site, the rounds whose updates the team head found invalid. */
   readonly invalid?: readonly AssignmentId[]
+  /** Outside a site, the rounds for which the team head has waited in vain. */
+  readonly late?: readonly AssignmentId[]
   /** Set on a machine's part, which must not leave its site. The flag is stored, so it also holds after a restart. */
   readonly staysInSite?: true
 }

@@ -77,7 +77,8 @@ export function aggregateIfDue(ctx: StepContext, isOverdue = false): void {
   const sound = parts.filter(
     ({ worker: id }) => id === setup.self.id || !corrupt.includes(sharers.indexOf(id)),
   )
-  changeWorker(ctx, { collecting: { ...collecting, isClosed: true } })
+  const late = awaited.map((round) => round.assignment).filter((id) => !findReadyPart(collecting, id))
+  changeWorker(ctx, { collecting: { ...collecting, isClosed: true, ...(late.length > 0 && { late }) } })
   emit(
     ctx,
     { type: 'cancel-timer', name: 'team' },
@@ -87,8 +88,9 @@ export function aggregateIfDue(ctx: StepContext, isOverdue = false): void {
 
 /** Replaces the team head's pending contribution with the team's average, and publishes that. */
 export function onAggregated(ctx: StepContext, made: Manifest): void {
-  const manifest = made.staysInSite ? redactSiteManifest(made) : made
   const { collecting, pending } = ctx.state.worker
+  const late = collecting?.late
+  const manifest = made.staysInSite ? redactSiteManifest(made) : { ...made, ...(late && { late }) }
   const { assignment } = manifest
   if (collecting?.assignment !== assignment || !isUnsettled(ctx.state, assignment)) return
   changeWorker(ctx, {

@@ -13,6 +13,7 @@ import type { LeaderState } from '../../leader-state.js'
 import { memberOf, openAssignmentsOf, presentWorkers, standsBy } from '../../ledger/ledger.js'
 import { changeRounds, changeTimes, emit, type StepContext } from '../../step-context.js'
 import { awaitingTeam, servedByReplica, teamsAmong } from '../../teams/leader/forming.js'
+import { restMs } from '../../teams/leader/stragglers.js'
 import { mayPropose } from '../raft/proposals.js'
 import { isWindingUp, stopIfDue } from '../stop.js'
 import { tuneIfDue } from './applying-recipe.js'
@@ -29,7 +30,11 @@ import { haveWaitedEnough, isInOvertime } from './waiting.js'
 export function onRoundSettled(ctx: StepContext, ...workers: PeerId[]): void {
   const { lead } = ctx.state
   if (lead === null || openAssignmentsOf(lead.proposed, workers[0]).length > 0) return
-  const ready = workers.filter((worker) => !standsBy(memberOf(lead.proposed, worker)))
+  // Only a machine that has trained alone can be too slow for a team.
+  const pauseMs = workers.length === 1 ? restMs(lead, ctx.state.setup, workers[0]) : 0
+  if (pauseMs > 0)
+    changeRounds(ctx, { backoffUntil: { ...lead.rounds.backoffUntil, [workers[0]]: ctx.at + pauseMs } })
+  const ready = workers.filter((worker) => pauseMs === 0 && !standsBy(memberOf(lead.proposed, worker)))
   if (ready.length === 0) return assignIfDue(ctx)
   const idle = [...lead.rounds.idle, ...ready.filter((worker) => !lead.rounds.idle.includes(worker))]
   if (lead.rounds.window === null) {

@@ -11,6 +11,7 @@ import { type LedgerState, memberOf, presentWorkers } from '../../ledger/ledger.
 import type { UpdateSize } from '../../ledger/manifest.js'
 import type { PeerState } from '../../state.js'
 import { changeRounds, type StepContext } from '../../step-context.js'
+import { restMs } from '../../teams/leader/stragglers.js'
 import { propose } from '../raft/proposals.js'
 import { addIdleWorker, assignIfDue, resplit } from './assigning.js'
 import { assignmentTime } from './round-times.js'
@@ -63,14 +64,17 @@ export function failRound(
 }
 
 /**
- * Gives rounds to the workers whose backoff is over, and recalls workers from standby if no active one is left. It runs
+ * Gives rounds to the workers whose backoff or rest is over, and recalls workers from standby if no active one is left. It runs
  * with every heartbeat.
  */
 export function resumeAfterBackoff(ctx: StepContext): void {
   const { lead } = ctx.state
-  if (lead !== null && presentWorkers(lead.proposed).length === 0) resplit(ctx)
+  if (lead === null) return
+  if (presentWorkers(lead.proposed).length === 0) resplit(ctx)
   for (const [worker, until] of entriesOf(ctx.state.lead?.rounds.backoffUntil ?? {})) {
-    if (until > ctx.at) continue
+    // A rest ends early if the faster machines of its cluster are gone.
+    const hasFailed = lead.proposed.members.get(worker)?.failures !== 0
+    if (until > ctx.at && (hasFailed || restMs(lead, ctx.state.setup, worker) > 0)) continue
     const { [worker]: _, ...backoffUntil } = ctx.state.lead?.rounds.backoffUntil ?? {}
     changeRounds(ctx, { backoffUntil })
     addIdleWorker(ctx, worker)

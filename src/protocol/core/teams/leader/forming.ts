@@ -1,6 +1,7 @@
 // The leader forms teams anew for every round, from the workers of a cluster that are ready at the same time.
 
 import type { PeerId } from '../../../../base/ids.js'
+import { standsOut } from '../../../outer/harm.js'
 import { pacingOf, waitsForAll } from '../../../outer/pacing.js'
 import { isPrivate } from '../../../swarmfile/private.js'
 import type { RunConfig } from '../../../swarmfile/run-schema.js'
@@ -30,7 +31,11 @@ function eligibleGroup(ctx: StepContext, lead: LeaderState, id: PeerId): string 
   if (group === null || member.failures > 0) return null
   // With shared steps, a machine's cosine similarities are those of its whole cluster, or outdated.
   const isCompared = !sharesSteps(group, lead.proposed.tuned?.tuning.teams)
-  if (isCompared ? isDoubted(ctx, id) : lead.watch.suspects.includes(id)) return null
+  // Outside its team, a plain worker downloads the model from the leader. On slow links that stalls its whole cluster.
+  const isCostly = !member.replica && lead.proposed.tuned?.tuning.codec === 'sparse'
+  const disagrees: typeof standsOut = (own, agreement, size) =>
+    standsOut(own, agreement, size) && (!isCostly || agreement.share < 0)
+  if (isCompared ? isDoubted(ctx, id, disagrees) : lead.watch.suspects.includes(id)) return null
   // A replica cannot train until it has its snapshot.
   return member.replica && id !== self.id && progressOf(ctx, id).versionsBehind === null ? null : group
 }
@@ -92,14 +97,19 @@ export function teamsAmong(
  * Whether a machine is fast enough for a team, which it would delay if its shortest round took far longer than theirs.
  * Only the machines of its own cluster count, so a cluster that is slow as a whole still forms a team.
  */
-function keepsUp(lead: LeaderState, run: RunConfig, id: PeerId, workers: readonly PeerId[]): boolean {
+export function keepsUp(
+  lead: LeaderState,
+  run: RunConfig,
+  id: PeerId,
+  workers: readonly PeerId[],
+  stepMs = stepMsOf(lead, id),
+): boolean {
   if (!run.outer.aggregate || isPrivate(run) || waitsForAll(pacingOf(run))) return true
   const {
     proposed,
     rounds: { cadence },
   } = lead
   const member = memberOf(proposed, id)
-  const stepMs = stepMsOf(lead, id)
   const { localSteps } = proposed.tuned?.tuning ?? run
   const delays = (speed: number | null) =>
     speed !== null &&
