@@ -21,7 +21,7 @@ const contestantSettings: Readonly<
   skein: {
     thin: { file: 'race', length: 1400 },
     trickle: { file: 'race', length: 1050 },
-    churn: { file: 'race', length: 1700 },
+    churn: { file: 'race', length: 1450 },
   },
   alone: { thin: { file: 'solo', length: 950 } },
   torchft: {
