@@ -15,9 +15,11 @@ export function deflate(message: Uint8Array, dictionary?: Uint8Array): Uint8Arra
   return frame.length < message.length ? frame : message
 }
 
-/** @throws Error if the frame is corrupt */
+/** A frame beyond the size of a control message is never compressed. @throws Error if the frame is corrupt */
 export const inflate = (frame: Uint8Array, dictionary?: Uint8Array): Uint8Array =>
-  frame[0] === DEFLATED ? inflateSync(frame.subarray(1), { dictionary, out: inflating }).slice() : frame
+  frame[0] === DEFLATED && frame.length <= CONTROL_CAP_BYTES
+    ? inflateSync(frame.subarray(1), { dictionary, out: inflating }).slice()
+    : frame
 
 /** One end of a stream in which each message may refer to those before it. */
 export class CompressedStream {

@@ -32,6 +32,8 @@ describe('Compression', () => {
 
   it('inflates no more than it takes to see that a message is too large', () => {
     assert.equal(inflate(deflate(new Uint8Array(2 ** 22))).length, CONTROL_CAP_BYTES + 1)
+    const long = new Uint8Array(2 ** 20).fill(deflate(new Uint8Array(100))[0])
+    assert.equal(inflate(long), long)
   })
 
   it('throws or returns a bounded result for any corrupt frame', () => {

@@ -33,7 +33,7 @@ class Job:
         self.described, self.inner = described["model"], described["inner"]
         steps = described["secondsPerStep"]
         self.workers, self.step_seconds = len(steps), steps[worker] * described["muonCost"]
-        # The rest of that time does not grow with the batch size, as for skein's workers.
+        # Only this part of a step grows with the batch size, as for skein's workers.
         self.gradient_seconds = self.step_seconds * (1 - described["fixedShare"])
         self.speed = min(steps) / steps[worker]
         self.changes, self.began = described["paceChanges"][worker], time.time()
