@@ -27,8 +27,8 @@ describe('Control messages', () => {
     assert.deepEqual(numbers(atB), expected)
     assert.deepEqual(numbers(await a.heardTimes('message', count)), expected)
     assert(atB.every(({ from }) => from === a.mesh.self))
-    assert(a.mesh.traffic().sent.control > count * 60)
-    assert(a.mesh.traffic().received.control > count * 60)
+    assert(a.mesh.traffic().sent.control > count * 10)
+    assert(a.mesh.traffic().received.control > count * 10)
   })
 
   it('are not queued for a peer that is not connected', async () => {

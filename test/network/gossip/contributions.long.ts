@@ -6,6 +6,7 @@ import { MAX_CHUNK_BYTES, MAX_CHUNKS, nameOfChunks, splitIntoChunks } from '../.
 import { assignmentId, type Hash, type PeerId } from '../../../src/base/ids.js'
 import { contentName } from '../../../src/base/node/content-name.js'
 import { sha256 } from '../../../src/base/node/sha256.js'
+import { inflate } from '../../../src/network/compression.js'
 import { CONTROL_PROTOCOL } from '../../../src/network/direct/control.js'
 import { Assembler } from '../../../src/network/gossip/assembler.js'
 import { topicName } from '../../../src/network/gossip/topics.js'
@@ -86,7 +87,7 @@ describe('A contribution', () => {
     /** The bytes of the payload in each message. */
     const heard: number[] = []
     deaf.gossip.addEventListener('message', ({ detail: { data } }) => {
-      const frame = open(data, RUN, gradientFrameSchema, FRAME_CAP_BYTES)
+      const frame = open(inflate(data), RUN, gradientFrameSchema, FRAME_CAP_BYTES)
       heard.push(frame.type === 'chunk' ? frame.bytes.length : 0)
     })
     const hearsWorker = async () => {
