@@ -27,8 +27,9 @@ describe('Control messages', () => {
     assert.deepEqual(numbers(atB), expected)
     assert.deepEqual(numbers(await a.heardTimes('message', count)), expected)
     assert(atB.every(({ from }) => from === a.mesh.self))
-    assert(a.mesh.traffic().sent.control > count * 10)
-    assert(a.mesh.traffic().received.control > count * 10)
+    // Each differs from the one before it only in a number, so it is compressed to a few bytes.
+    for (const { control } of [a.mesh.traffic().sent, a.mesh.traffic().received])
+      assert(control > count * 4 && control < count * 20, `${control}`)
   })
 
   it('are not queued for a peer that is not connected', async () => {
