@@ -52,7 +52,8 @@ describe('Three unequal peers on real text', () => {
 
   it('all join and contribute', () => {
     assert.ok(peers.length >= 3, peers.join())
-    assert.deepEqual([...new Set(recordsOf(records, 'applied').map(({ worker }) => worker))].sort(), peers)
+    const rounds = recordsOf(records, 'applied').flatMap((own) => [own, ...(own.parts ?? [])])
+    assert.deepEqual([...new Set(rounds.map(({ worker }) => worker))].sort(), peers)
   })
 
   it(`finish with a validation loss below ${HIGHEST_LOSS}`, () => {
@@ -72,8 +73,13 @@ describe('Three unequal peers on real text', () => {
   // Only rounds that begin together can be compared, because later ones differ in length and in the time that is left.
   it('get first rounds whose steps are proportional to their speeds (Eq. 6)', () => {
     const first = assigned().slice(0, peers.length)
-    const mostSteps = Math.max(...first.map(({ steps }) => steps))
-    for (const { steps, speed, maxSpeed } of first)
+    // If they are calibrated as nearly equal, the two peers in the north share their steps, and divide the batch instead.
+    const { teams, localSteps } = recordsOf(records, 'tuned')[0]
+    const isShared = teams?.some(({ choice }) => choice === 'shared') === true
+    const team = first.filter(({ worker }) => isShared && worker !== 'cygnus')
+    assert.ok(new Set(team.map(({ steps }) => steps)).size <= 1, listing())
+    const mostSteps = isShared ? localSteps : Math.max(...first.map(({ steps }) => steps))
+    for (const { steps, speed, maxSpeed } of first.filter((round) => !team.includes(round)))
       assert.ok(Math.abs(steps - (mostSteps * speed!) / maxSpeed!) <= 1, listing())
   })
 
