@@ -222,9 +222,8 @@ describe('A run that is handed over to a stage on other data', () => {
     await first.next('digest')
     await assert.rejects(changeTo(nest.folder('a.txt')), /anser is already running/)
     await stopAt(6, first, site)
-    const epochs = async () =>
-      [...(await ledgerOf('anser')).members.values()].map(({ home }) => home!.steps / home!.text.passSteps)
-    const before = await epochs()
+    const sites = async () => [...(await ledgerOf('anser')).members.values()]
+    const before = await sites()
     const corpus = await nest.write('a.txt', text('goose', 1_200))
     assert.equal((await changeTo(corpus))?.continues?.stage, 2)
 
@@ -235,14 +234,12 @@ describe('A run that is handed over to a stage on other data', () => {
     })
     await founder.next('joined', ({ name }) => name === 'branta')
     await stopAt(0, founder, back)
-    const { members } = await ledgerOf('anser')
-    const sinceThen = (id: string) => founder.of('applied').filter(({ worker }) => worker === id)
-    for (const [i, { name, home }] of [...members.values()].entries()) {
-      const steps = sinceThen(name).reduce((sum, one) => sum + one.steps, 0)
-      assert.ok(
-        before[i] > 0 && Math.abs((home!.steps - steps) / home!.text.passSteps - before[i]) < 1e-9,
-        name,
-      )
+    // The steps since then come from the ledger too, as a signal may stop the founder before it reports the last round.
+    for (const [i, { name, home, steps }] of (await sites()).entries()) {
+      const earlier = before[i].home!
+      assert.ok(earlier.steps > 0 && home!.text.passSteps > earlier.text.passSteps, name)
+      const epochs = (home!.steps - (steps - before[i].steps)) / home!.text.passSteps
+      assert.ok(Math.abs(epochs - earlier.steps / earlier.text.passSteps) < 1e-9, name)
     }
   })
 
