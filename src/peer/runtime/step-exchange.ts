@@ -15,7 +15,7 @@ import { shouldContinue } from '../../protocol/inner/round-plan.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
 import type { AverageGradient, Round, StepGradient } from '../../protocol/ports/trainer.js'
 import { bf16 } from '../../protocol/vectors/bf16.js'
-import { type MemberPiece, normLimit } from '../../protocol/vectors/jobs/averaging.js'
+import { type MemberPiece, normLimit, withoutRepeats } from '../../protocol/vectors/jobs/averaging.js'
 import {
   maxPieceValues,
   type Sharing,
@@ -77,6 +77,8 @@ export class StepExchange {
   readonly #broken = new AbortController()
   readonly #waiting: (() => void)[] = []
   #parameters = 0
+  /** The norms of the members' gradients in the latest step. */
+  #norms: readonly number[] = []
   /** The current step, the number of complete exchanges, and the last step in which everybody takes part. */
   #step = 0
   #done = 0
@@ -250,17 +252,19 @@ export class StepExchange {
   async #reduce(own: StepGradient<Vector>): Promise<{ limit: number; isLast: boolean }> {
     const { mesh, world, clip } = this.parts
     const [team, step, place] = [this.#team, this.#step, this.#members.indexOf(mesh.self)]
-    const heard = { limit: 0, isLast: false }
+    const [heard, before] = [{ limit: 0, isLast: false }, this.#norms]
     for (let piece = place; piece < this.#pieces; piece += this.#members.length) {
       const { start, end } = this.#pieceAt(piece)
-      const members: MemberPiece[] = []
+      const sent: MemberPiece[] = []
       for (const id of this.#members) {
         const got = id === mesh.self ? undefined : await this.#take({ type: 'gradient', step, piece }, id)
         if (got === null) return heard
         heard.isLast ||= got?.isLast === true
         const { norm, targets } = got ?? own
-        members.push({ norm, targets, bytes: got?.values ?? null })
+        sent.push({ norm, targets, bytes: got?.values ?? null })
       }
+      this.#norms = sent.map(({ norm }) => norm)
+      const members = withoutRepeats(sent, before)
       heard.limit = normLimit(members, clip)
       const { bytes, corrupt, cosines } = await runJob(world, 'averagePiece', {
         ...{ gradient: own.values, start, end, members, limit: heard.limit },

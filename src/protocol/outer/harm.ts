@@ -4,6 +4,7 @@
 // nothing, but it is low for slow workers too, so it only raises suspicion.
 // Probe: a short step along the suspect's contribution has to lower the validation loss, compared with an equally long
 // step along another worker's. Alone, it would fail honest contributions too often, and cost too much.
+// A contribution that is far longer than the others is probed too, whichever way it points.
 
 import type { PeerId } from '../../base/ids.js'
 import { median } from '../../base/statistics.js'
@@ -124,6 +125,13 @@ export function hasOtherNorm(norms: readonly number[], member: number, steps: nu
   const differing = norms.filter((norm) => Math.max(own, norm) > maxSharedNormRatio * Math.min(own, norm))
   return steps >= inSharedSteps.steps && differing.length > (norms.length - 1) / 2
 }
+
+/** An update that is this many times as long as another of as many steps raises suspicion. */
+const usualNormRatio = 3
+
+/** The largest norm that another worker's update makes usual for a round. Twice the steps give at most twice the norm. */
+export const usualNorm = (other: { readonly norm: number; readonly steps: number }, steps: number): number =>
+  usualNormRatio * other.norm * Math.max(1, steps / other.steps)
 
 /** Workers with the same data would send the same, but then all of them would agree. */
 export const isCopy = (cosine: number, { usual }: Agreement): boolean => cosine > 0.9999 && usual < 0.9

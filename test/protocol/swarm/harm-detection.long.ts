@@ -74,7 +74,7 @@ describe('A worker that harms the run', () => {
       typeof statusOf
     >[1])
     const lines = statusLines(overviewOf('runs/x', [{ status, running: true }], new Date(0)), 100)
-    assert.match(lines.join('\n'), /doubted +peer-4, refused \d times in a row: it disagrees with the others/)
+    assert.match(lines.join('\n'), /doubted +peer-4, refused \d times in a row: it differs from the others/)
   })
 
   it('is found by the next leader too', async () => {

@@ -92,19 +92,26 @@ describe('A model that five unequal workers train', () => {
     console.log(`      without the fifth: ${mean(without).toFixed(3)}`)
   })
 
-  const cases: { harm: Harm; percent?: number; hasOwnSteps?: true }[] = [
+  const cases: { harm: Harm; percent?: number; hasOwnSteps?: true; overlaps?: true }[] = [
     { harm: 'its negative' },
     { harm: 'noise of the usual size' },
     { harm: 'its first update again' },
+    { harm: 'its negative', overlaps: true },
+    { harm: 'noise of the usual size', overlaps: true },
+    { harm: 'its first update again', overlaps: true },
+    { harm: 'its first update again', overlaps: true, hasOwnSteps: true },
     { harm: 'a copy' },
     { harm: 'a copy', hasOwnSteps: true },
     { harm: 'updates on other data', hasOwnSteps: true },
     // The two fast workers share their steps, and two gradients cannot tell other data from convergence.
     { harm: 'updates on other data', percent: 10 },
   ]
-  for (const { harm, percent = 5, hasOwnSteps } of cases)
-    it(`ends within ${percent} % of the loss of the four honest workers if a fast fifth sends ${harm}${hasOwnSteps ? ', without shared steps' : ''}`, async () => {
-      const changes = hasOwnSteps ? ['run.inner.shareSteps=false'] : []
+  for (const { harm, percent = 5, hasOwnSteps, overlaps } of cases)
+    it(`ends within ${percent} % of the loss of the four honest workers if a fast fifth sends ${harm}${hasOwnSteps ? ', without shared steps' : ''}${overlaps ? ', with overlap' : ''}`, async () => {
+      const changes = [
+        ...(hasOwnSteps ? ['run.inner.shareSteps=false'] : []),
+        ...(overlaps ? ['run.inner.overlap=true'] : []),
+      ]
       const losses: number[] = []
       let revocations = 0
       for (const seed of seeds) {

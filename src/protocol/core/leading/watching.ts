@@ -1,9 +1,10 @@
 // Detects workers whose contributions have a normal size but harm the run. The thresholds are in outer/harm.ts.
 //
 // The leader compares each contribution with concurrent ones by cosine similarity. A worker that agrees much less than
-// the others is a suspect, and its contribution waits for a probe. The probe measures the validation loss after a short
-// step along it, and after an equally long step along another worker's contribution, the control. A contribution that
-// fails is refused, and repeated refusals lead to revocation. A leader that cannot probe only warns.
+// the others, or moves much farther, is a suspect, and its contribution waits for a probe. The probe measures the
+// validation loss after a short step along it, and after an equally long step along another worker's contribution, the
+// control. A contribution that fails is refused, and repeated refusals lead to revocation. A leader that cannot probe
+// only warns.
 
 import type { PeerId, Version } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
@@ -23,6 +24,7 @@ import {
   probeShare,
   standsOut,
   suspectShare,
+  usualNorm,
 } from '../../outer/harm.js'
 import { cosine } from '../../vectors/sketch.js'
 import { lateBeatMs } from '../deadlines.js'
@@ -156,7 +158,9 @@ function probeIfSuspect(
   if (probe?.assignment === assignment) return probe.finding
   const { refusals } = memberOf(lead.proposed, worker)
   const spent = refusals > 0 ? 0 : spentMs / Math.max(1, ctx.at - lead.since)
-  if (agreement === null || !isWorthProbe(agreement, spent)) return 'sound'
+  const limits = concurrent.map((one) => usualNorm(one.manifest, manifest.steps))
+  const isOverlong = limits.length > 0 && manifest.norm > Math.max(...limits)
+  if (agreement === null || !(isOverlong || isWorthProbe(agreement, spent))) return 'sound'
   const control = closestInSteps(concurrent, manifest)
   if (control === undefined)
     return mayGetControl(lead, worker) && (refusals > 0 || hasTimeToWait(lead, manifest, ctx.at))
@@ -168,10 +172,12 @@ function probeIfSuspect(
     probe: { assignment, worker, other: control.worker, since: ctx.at, finding: 'undecided' },
   })
   const { payload, codec, norm } = control.manifest
+  // An overlong step would harm in any direction, and the probe would abstain.
+  const length = isOverlong ? usualNorm(control.manifest, manifest.steps) : manifest.norm
   emit(ctx, {
     ...{ type: 'probe', assignment, base },
     own: { payload: manifest.payload, codec: manifest.codec, share: probeShare },
-    other: { payload, codec, share: (probeShare * manifest.norm) / norm },
+    other: { payload, codec, share: (probeShare * length) / norm },
     batches: probeBatches(refusals, setup.run),
   })
   return 'undecided'
@@ -212,7 +218,7 @@ export function onProbed(
 
 function describeFailedProbe(ctx: StepContext, { own, other }: Gains, control: PeerId): string {
   const change = (gain: number) => `${gain > 0 ? '' : '+'}${Number((-gain).toPrecision(2))}`
-  return `it disagrees with the others and does not help the validation loss (a short step along it: ${change(own)}; along ${nameOf(ctx, control)}'s: ${change(other)})`
+  return `it differs from the others and does not help the validation loss (a short step along it: ${change(own)}; along ${nameOf(ctx, control)}'s: ${change(other)})`
 }
 
 /**

@@ -39,6 +39,10 @@ export function normLimit(pieces: readonly MemberPiece[], clip: number): number 
   return maxNormRatio * Math.max(clip, norms[(norms.length - 1) >> 1])
 }
 
+/** A machine that is stuck sends the same gradient again. It then counts as infinitely long. */
+export const withoutRepeats = (pieces: readonly MemberPiece[], before: readonly number[]): MemberPiece[] =>
+  pieces.map((one, i) => (one.norm > 0 && one.norm === before[i] ? { ...one, norm: Infinity } : one))
+
 /** Whether values with this sum of squares are finite, and could be part of a vector with this norm. */
 const fitsNorm = (squares: number, norm: number): boolean => Math.sqrt(squares) <= rounding * norm
 
