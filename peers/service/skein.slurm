@@ -17,6 +17,10 @@
 # With exit code 6 the run goes on, but the ticket is closed. Peers that have joined before do not need it.
 skein status "@${1:?give the file that contains the ticket}" >/dev/null || { code=$?; [ $code = 6 ] || exit $code; }
 
+# With this secret, the job's nodes know each other, and exchange their gradients with NCCL.
+SKEIN_TEAM_KEY=$(head -c 32 /dev/urandom | base64)
+export SKEIN_TEAM_KEY
+
 # Workers never vote, so the run keeps its leader when the job is preempted.
 exec srun --cpu-bind=none --kill-on-bad-exit=0 --wait=0 --output=slurm-%j-%t.out --open-mode=append bash -c '
   name=$SLURM_JOB_NAME-$SLURM_PROCID

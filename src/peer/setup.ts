@@ -226,7 +226,7 @@ export function peerSetup(
   rules: StopRules,
   figures: RunFigures,
   options: PeerOptions,
-  self: Pick<PeerSetup['self'], 'id' | 'cluster' | 'addresses' | 'siteDataset' | 'through'>,
+  self: Pick<PeerSetup['self'], 'id' | 'cluster' | 'addresses' | 'siteDataset' | 'through' | 'owner'>,
   held: DurableState | null,
 ): PeerSetup {
   const { run, data, clusters, founder, plan } = genesis

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import { UserError } from '../../base/user-error.js'
 import { TICKET_MS } from '../../peer/join/startup-tickets.js'
+import { teamKeyIn } from '../../peer/join/team-key.js'
 import { listenAddress } from '../../peer/options/listening.js'
 import { EventLog } from '../../peer/store/event-log.js'
 import type { FolderLock } from '../../peer/store/folder-lock.js'
@@ -257,7 +258,7 @@ export class HostedRun {
     const { check, peer } = this.#hosts.get(name)!
     const { folder, display, events, beganMs } = this.#session!
     const { host, route } = check
-    const history = { ageMs: Date.now() - beganMs, generation: this.#generation }
+    const history = { ageMs: Date.now() - beganMs, generation: this.#generation, teamKey: teamKeyIn(folder) }
     const order = orderFor(this.swarm, options, peer, this.#contactOf(check, name), history)
     const record = (mayBeRunning: boolean) => {
       const account = check.identity?.account

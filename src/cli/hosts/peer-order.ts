@@ -55,6 +55,7 @@ interface RunHistory {
   readonly ageMs: number
   /** The number of its forced recoveries. */
   readonly generation: number
+  readonly teamKey: string
 }
 
 export function orderFor(
@@ -62,7 +63,7 @@ export function orderFor(
   options: RunOptions,
   peer: HostedPeer,
   { ticket, bootstrap, listen }: Contact,
-  { ageMs, generation }: RunHistory,
+  { ageMs, generation, teamKey }: RunHistory,
 ): PeerOrder {
   const { name, cluster, isHolder } = peer
   const { run, peers } = swarm
@@ -98,6 +99,7 @@ export function orderFor(
       ...{ name, bootstrap, run: id, invitation, founder: false, mdns: true, folder: '', threads: 1 },
       role: isHolder ? 'holder' : 'replica',
       verbose: options.verbose,
+      teamKey,
       swarm: { ...swarm, run: { ...run, data: { ...portableRun(run).data, ...layout }, warmStart } },
     },
   })

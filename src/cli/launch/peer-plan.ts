@@ -72,6 +72,7 @@ export function listedPeer(
     threads: threadsFor(options.threads, swarm.peers.filter(({ local }) => local).length),
     mdns: true,
     relays: [...swarm.relays, ...options.relay],
+    teamKey: process.env.SKEIN_TEAM_KEY || undefined,
     role: 'replica',
     verbose: options.verbose,
   }
@@ -108,6 +109,7 @@ export function joiningPeer(
     threads: threadsFor(options.threads, 1),
     // Nothing leaves this machine if the peer and the run that it calls are only on it.
     mdns: addresses.length === 0 || ![...shared.listen, ...addresses].every(isLoopbackOnly),
+    teamKey: process.env.SKEIN_TEAM_KEY || undefined,
     role: options.role,
     verbose: options.verbose,
   }

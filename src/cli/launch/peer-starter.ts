@@ -1,5 +1,6 @@
 // Starts the peers of `skein up`, each as a child process or on its host.
 
+import { teamKeyIn } from '../../peer/join/team-key.js'
 import { requestedEnd } from '../../peer/options/deadline.js'
 import { LinkQueues } from '../../protocol/swarmfile/link-queues.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
@@ -44,6 +45,7 @@ export function peerStarter(
       peer: {
         ...localPeer({ ...plan, options: own }, name, local, contacts),
         folder,
+        teamKey: teamKeyIn(folder),
         machines: new Set(workers.map((peer) => peer.name)).size,
         ...faulty?.optionsFor(name),
       },

@@ -16,7 +16,8 @@ import type { Flow } from '../flow/flow.js'
 import { source, waitForRoom } from '../flow/streams.js'
 
 export const STEPS_PROTOCOL = '/skein/steps/2'
-const FIELDS_CAP_BYTES = 1024
+/** The longest message without values is an entry of gloo's store, which grows with the number of ranks. */
+const FIELDS_CAP_BYTES = 64 * 1024
 
 /** The values follow in a frame of their own, so that nothing copies them before they are encrypted. */
 function framesOf(message: StepMessage): Uint8ArrayList {

@@ -173,7 +173,7 @@ export async function examineGpu(
   tell({ about: 'gpu-machine', system, hasGpu, nvidia: listGpus() })
   for (const engine of engines.filter((name) => name === asked || (asked === 'auto' && hasGpu))) {
     const trial = await watch(`trying ${engine}`, () =>
-      tryWithBase(loaders[engine], { engine, device, threads }),
+      tryWithBase(loaders[engine], { engine, device, threads, ...(device === null && { devices: 'idle' }) }),
     ).catch((error) =>
       problemOf(error, `send in this output with the issue form "GPU report" in skein's repository`),
     )

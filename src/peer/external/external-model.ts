@@ -1,4 +1,5 @@
 // Starts the program that trains a peer's model, and makes sure that this model is the run's.
+
 import { join } from 'node:path'
 import { hash } from '../../base/ids.js'
 import { contentName, nameOfFile } from '../../base/node/content-name.js'
@@ -17,6 +18,7 @@ import {
 import { baseModelIn } from '../checkpoints/origin.js'
 import { corpusReports } from '../dataset/corpus-reports.js'
 import { bytesNamed, type CorpusFetch, fetchFromMembers } from '../dataset/fetched-corpus.js'
+import { clusterInterfaces } from '../join/team-key.js'
 import { withNotices } from '../notices.js'
 import type { PeerOptions } from '../options/peer-options.js'
 import { checkCapacity } from '../preflight/capacity.js'
@@ -141,7 +143,14 @@ async function withProgram<Result>(
   const launch: Launch =
     base === null
       ? loopLaunch(command, devices, folder, options.programThreads)
-      : trainerLaunch({ ...base, seed }, devices, threads, folder)
+      : trainerLaunch(
+          { ...base, seed },
+          devices ?? ((options.localPeers ?? 1) > 1 ? null : 'idle'),
+          threads,
+          folder,
+          process.env,
+          clusterInterfaces(options).map(({ name }) => name),
+        )
   const doing = `waiting for ${launch.name} to load its model, see ${logOf(launch)}`
   const program = await withNotices(reporter, doing, TrainerProgram.start(launch, stop))
   try {

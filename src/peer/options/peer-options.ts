@@ -32,6 +32,8 @@ export interface PeerOptions extends Omit<TableOptions, Resolved> {
   readonly checkedStage?: RunId
   /** The key of a private network, in the format of swarm.key files; null for none. */
   readonly psk: Uint8Array | null
+  /** The secret of the machines that its owner has started together with this one. */
+  readonly teamKey?: string
   /** The addresses to announce to other peers; null for those it listens on. */
   readonly announce: readonly string[] | null
   /** The threads that were asked for a user's program, which otherwise chooses its own. */

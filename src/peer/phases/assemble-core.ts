@@ -9,6 +9,7 @@ import { hasSlowHost } from '../../protocol/outer/round-costs.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { spareMemory } from '../../training/engine/memory/available-memory.js'
 import { saveGenesis } from '../join/founding.js'
+import { addressTowards, clusterInterfaces, signed } from '../join/team-key.js'
 import { realWorld } from '../real-world.js'
 import { ApartWork } from '../runtime/apart/apart-work.js'
 import { type EncodeRequest, encodeGradient } from '../runtime/coding.js'
@@ -16,6 +17,7 @@ import type { Dispatch } from '../runtime/driver.js'
 import { Rounds } from '../runtime/rounds.js'
 import { StepExchanges } from '../runtime/step-exchange.js'
 import { SwarmPeer, type SwarmPeerParts } from '../runtime/swarm-peer.js'
+import { TeamGroups } from '../runtime/team-groups.js'
 import { OuterThreadDied } from '../state/outer-thread.js'
 import { vectorThread } from '../state/vector-thread.js'
 import type { StorableSnapshot } from '../store/snapshot.js'
@@ -90,11 +92,24 @@ export function assembleCore(
         Math.min(spareMemory(), (options.maxMemory ?? Infinity) - process.memoryUsage.rss())
     const isOfSite = (id: PeerId) =>
       !isPrivate(setup.run) || siteOf({ id, through: membership?.invitationOf(id) }) === siteOf(setup.self)
+    const { teamKey } = options
+    const groups =
+      teamKey === undefined
+        ? undefined
+        : new TeamGroups(mesh.self, {
+            ...{ trainer, now: world.now, warn: peer.warn },
+            proofOf: (id) => signed(teamKey, id),
+            addressTowards: (ids) =>
+              addressTowards(
+                ids.map((id) => mesh.paths().find((path) => path.peer === id)),
+                clusterInterfaces(options),
+              ),
+          })
     const rounds = new Rounds({
       ...shared,
       records: workerFiles,
       newVector: workerFiles.newVector,
-      exchanges: new StepExchanges({ mesh, world, clip: setup.run.inner.clip, hasRoom, isOfSite }),
+      exchanges: new StepExchanges({ mesh, world, clip: setup.run.inner.clip, hasRoom, isOfSite, groups }),
       run: setup.run,
       ...(hasSlowHost(setup) && { hasSlowHost: true }),
     })

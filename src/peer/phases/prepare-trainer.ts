@@ -28,6 +28,7 @@ import { newSession } from '../history/history-files.js'
 import { noTrainer } from '../holder.js'
 import { baseContent } from '../join/local-base.js'
 import { loadSiteKey } from '../join/site-key.js'
+import { clusterInterfaces } from '../join/team-key.js'
 import { preparingEngine, withNotices } from '../notices.js'
 import { stopRules } from '../options/stop-rules.js'
 import { calibrate } from '../preflight/calibration.js'
@@ -105,7 +106,15 @@ export async function prepareTrainer(
     ? await withNotices(
         reporter,
         preparingEngine(weights),
-        open({ ...training, devices: options.devices, folder: disk.paths.trainer }, warn),
+        open(
+          {
+            ...training,
+            devices: options.devices,
+            interfaces: clusterInterfaces(options).map(({ name }) => name),
+            folder: disk.paths.trainer,
+          },
+          warn,
+        ),
       )
     : noTrainer(layout.size)
   const engine = trainer.info.name

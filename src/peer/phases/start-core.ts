@@ -13,6 +13,7 @@ import { revokedBetweenRuns } from '../group/founder-files.js'
 import { LiveTensorBoard } from '../history/live-tensorboard.js'
 import { RunHistory } from '../history/run-history.js'
 import { Contacts } from '../join/contacts.js'
+import { signed } from '../join/team-key.js'
 import type { PeerOutcome } from '../options/peer-options.js'
 import type { Driver } from '../runtime/driver.js'
 import { ownAddresses, peerSetup, withTicketLimits } from '../setup.js'
@@ -130,7 +131,9 @@ export async function startCore(peer: PreparedPeer): Promise<RunningPeer> {
 function setupOf(peer: PreparedPeer): PeerSetup {
   const { mesh, entered, trainer, siteDataset } = peer
   const through = peer.membership?.invitationOf(mesh.self) ?? null
+  const [{ teamKey }, { group }] = [peer.options, trainer.info]
   const self = {
+    ...(teamKey && group && { owner: signed(teamKey, group.backend) }),
     id: mesh.self,
     cluster: entered.cluster,
     addresses: ownAddresses(mesh),

@@ -119,7 +119,14 @@ export class Rounds {
     this.#positions = new Positions(parts.world)
     this.#residuals = new Residuals(this.#positions, parts, this.#pending)
     const trainer: OverlappingTrainer = {
-      train: (round, onStep) => parts.trainer.train(this.#exchange?.joinedBy(round) ?? round, onStep),
+      train: async (round, onStep) => {
+        const [exchange, attempt] = [this.#exchange, this.#attempt]
+        if (exchange?.hasToMeet) {
+          await exchange.meet()
+          if (attempt.aborted) throw new RoundAborted()
+        }
+        return parts.trainer.train(exchange?.joinedBy(round) ?? round, onStep)
+      },
       cutShort: () => parts.trainer.cutShort?.(),
       hasStopped: () => this.#exchange?.goesOn === false,
     }

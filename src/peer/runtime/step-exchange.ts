@@ -4,6 +4,8 @@
 // and sends their mean back (reduce-scatter and all-gather). So a machine transfers under twice the gradient in each
 // direction, however large the team is. All members get the same bits, and therefore make the same update.
 //
+// Engines that have formed a group add up their gradients themselves. Then only the figures of each step come here.
+//
 // Nothing here is needed for the round to succeed. If a member is late or gone, the exchange ends for everybody. Each
 // finishes the round with its own gradients, and the team head averages the results, as it does in any round.
 
@@ -12,17 +14,26 @@ import { mean } from '../../base/statistics.js'
 import type { Vector } from '../../base/vectors.js'
 import type { Assignment } from '../../protocol/core/ledger/entries.js'
 import { shouldContinue } from '../../protocol/inner/round-plan.js'
+import type {
+  GroupBackend,
+  GroupSum,
+  GroupTurn,
+  JudgeStep,
+  StoreEntries,
+} from '../../protocol/ports/group.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
 import type { AverageGradient, Round, StepGradient } from '../../protocol/ports/trainer.js'
 import { bf16 } from '../../protocol/vectors/bf16.js'
-import { type MemberPiece, normLimit, withoutRepeats } from '../../protocol/vectors/jobs/averaging.js'
+import { judgeNorms, type MemberPiece } from '../../protocol/vectors/jobs/averaging.js'
 import {
+  type GroupOffer,
   maxPieceValues,
   type Sharing,
   type SharingReport,
   type StepMessage,
 } from '../../protocol/wire/shared-steps.js'
 import { runJob } from './jobs.js'
+import type { TeamGroups } from './team-groups.js'
 import type { World } from './world.js'
 
 export interface ExchangeParts {
@@ -34,10 +45,15 @@ export interface ExchangeParts {
   readonly hasRoom?: () => boolean
   /** In a federated run, whether a peer's certificates show that it belongs to this site. The leader's word does not count. */
   readonly isOfSite?: (peer: PeerId) => boolean
+  /** Absent unless its owner has started this machine together with others. */
+  readonly groups?: TeamGroups
 }
 
-type Signal = Extract<StepMessage, { type: 'ready' | 'leave' }>
-type Piece = Exclude<StepMessage, Signal>
+type Signal = Extract<StepMessage, { type: 'offer' | 'ready' | 'leave' }>
+type Piece = Extract<StepMessage, { type: 'gradient' | 'mean' }>
+
+/** A group has to form within half of the round's deadline, but never gets more than this. */
+const maxMeetingMs = 120_000
 
 /** Opens the exchange of each round, and routes messages to it. */
 export class StepExchanges {
@@ -48,7 +64,7 @@ export class StepExchanges {
 
   constructor(private readonly parts: ExchangeParts) {
     parts.mesh.steps.listen((from, message) => {
-      if (!('values' in message)) this.#signals.set(from, message)
+      if (!('values' in message) && message.type !== 'entry') this.#signals.set(from, message)
       this.#current?.hear(from, message)
     })
   }
@@ -71,6 +87,14 @@ export class StepExchange {
   readonly #others: readonly PeerId[]
   readonly #beganAt: number
   readonly #ready = new Set<PeerId>()
+  readonly #offers = new Map<PeerId, GroupOffer | undefined>()
+  /** What the other members' ranks have put in their stores, until the engine gets it. */
+  #entries: Record<string, string> = {}
+  #staysOnDevice = false
+  /** Set once the engines have formed a group. */
+  #backend?: GroupBackend
+  /** When the trainer began its latest step in that group, and how long the one before took. */
+  #pace = { at: 0, stepMs: 0 }
   /** The pieces of this step and the next that have arrived, by `keyOf`. */
   readonly #inbox = new Map<string, Piece>()
   /** Drops the messages that are still queued when the exchange breaks. */
@@ -105,10 +129,82 @@ export class StepExchange {
     if (!hasRoom) this.close()
   }
 
+  /** Whether `meet` has to be called before the first step. */
+  get hasToMeet(): boolean {
+    return this.sharing.mayGroup === true && this.#offers.size < this.#members.length && this.goesOn
+  }
+
+  /** Forms a group with the other members, if they all can. Otherwise their gradients pass through the peers. */
+  async meet(): Promise<void> {
+    const [{ mesh, groups, isOfSite = () => true }, team] = [this.parts, this.#team]
+    const offer = this.#others.every(isOfSite) ? groups?.offerTo(this.#members) : undefined
+    this.#offers.set(mesh.self, offer)
+    for (const id of this.#others) this.#send(id, { type: 'offer', team, ...(offer && { offer }) })
+    await this.#within(this.sharing.startMs, () => this.#until(() => !this.hasToMeet))
+    const offers = new Map(this.#members.map((id) => [id, this.#offers.get(id)]))
+    // If a member is missing, the others take their own steps, for which no gradient has to leave its device.
+    this.#staysOnDevice = groups !== undefined && (!this.goesOn || groups.accepts(offers))
+    if (!this.#staysOnDevice || !this.goesOn) return
+    const relay = (own: StoreEntries) => {
+      for (const [key, value] of Object.entries(own))
+        for (const id of this.#others) this.#send(id, { type: 'entry', team, key, value })
+      const heard = this.#entries
+      this.#entries = {}
+      return this.goesOn ? heard : null
+    }
+    const limitMs = Math.min(maxMeetingMs, this.round.deadlineMs / 2)
+    if (await groups!.join({ team, offers, limitMs, relay })) this.#backend = offer!.backend
+    else this.#break()
+  }
+
   /** Makes a trainer's round share its steps. The team then decides when the time is up, instead of the trainer. */
   joinedBy(round: Round): Round {
     if (!this.hasRoom) return round
-    return { ...round, plan: round.plan && { ...round.plan, forMs: undefined }, average: this.#average }
+    const untimed = { ...round, plan: round.plan && { ...round.plan, forMs: undefined } }
+    return this.#staysOnDevice
+      ? { ...untimed, group: { first: this.#turn(this.sharing.startMs), judge: this.#judge } }
+      : { ...untimed, average: this.#average }
+  }
+
+  /** Members decide before an exchange whether their time is up, so that all of them stop after the same step. */
+  #isDue(step: number, endsAt: number): boolean {
+    return this.#hasEnded ? this.#isWindingUp : !shouldContinue(this.round, step, endsAt - this.#beganAt)
+  }
+
+  /** @param waitMs counts from the end of the own step, which takes under half of the usual wait */
+  #turn(waitMs: number): GroupTurn | null {
+    const at = this.parts.world.now()
+    this.#pace.at = at
+    const seconds = (waitMs + this.sharing.waitMs / 2) / 1000
+    return this.goesOn ? { seconds, isLast: this.#isDue(this.#step + 1, at + this.#pace.stepMs) } : null
+  }
+
+  readonly #judge: JudgeStep = async (outcome) => {
+    const at = this.parts.world.now()
+    // A first step has also waited for the others to begin.
+    if (++this.#step > 1) this.#pace.stepMs = at - this.#pace.at
+    const sum = outcome !== null && 'members' in outcome && this.#isSound(outcome) ? outcome : null
+    if (sum !== null) this.#done = this.#step
+    else this.#break()
+    if (outcome !== null) {
+      this.#observed.steps++
+      this.#observed.ms += this.#step === 1 ? 0 : (sum?.waitedMs ?? this.#pace.stepMs)
+      if ('failure' in outcome) this.parts.groups?.forget()
+    }
+    const isLast = sum?.members.some((one) => one.isLast) ?? this.#isDue(this.#step, at)
+    if (isLast && this.#hasEnded) this.close()
+    const loss = sum?.members[this.#members.indexOf(this.parts.mesh.self)].loss
+    return { loss, isLast, next: this.#turn(this.sharing.waitMs) }
+  }
+
+  /** A sum cannot be taken apart, so no member uses one that has a corrupt gradient in it. */
+  #isSound({ members, norm }: GroupSum): boolean {
+    const { limit, plausible } = judgeNorms(members, this.#norms, this.parts.clip)
+    this.#norms = members.map((one) => one.norm)
+    for (const i of members.keys()) if (!plausible.includes(i)) this.#observed.corrupt.add(i)
+    const isSound = plausible.length === members.length && norm <= limit
+    if (isSound) this.#observed.cosines.push(members.map(({ cosine }) => cosine))
+    return isSound
   }
 
   readonly #average: AverageGradient = async (gradient) => {
@@ -117,10 +213,7 @@ export class StepExchange {
     if (++this.#step === 1) await this.#within(this.sharing.startMs, () => this.#gather())
     const askedAt = world.now()
     const usualMs = this.#observed.ms / Math.max(1, this.#observed.steps)
-    // Members decide before the exchange whether their time is up, so that all of them stop after the same step.
-    let isLast = this.#hasEnded
-      ? this.#isWindingUp
-      : !shouldContinue(this.round, this.#step, askedAt + usualMs - this.#beganAt)
+    let isLast = this.#isDue(this.#step, askedAt + usualMs)
     if (this.#isOn) {
       await this.#within(this.sharing.waitMs, async () => {
         const [, heard] = await Promise.all([this.#scatter(gradient, isLast), this.#reduce(gradient)])
@@ -158,6 +251,7 @@ export class StepExchange {
     return {
       steps,
       ms,
+      ...(this.#backend && { backend: this.#backend }),
       ...(this.#done < this.#step && { isBroken: true }),
       ...(!this.hasRoom && { lacksMemory: true }),
       ...(corrupt.size > 0 && { corrupt: [...corrupt] }),
@@ -178,6 +272,8 @@ export class StepExchange {
   hear(from: PeerId, message: StepMessage): void {
     if (this.#hasLeft || message.team !== this.#team || !this.#others.includes(from)) return
     if (message.type === 'ready') this.#ready.add(from)
+    else if (message.type === 'offer') this.#offers.set(from, message.offer)
+    else if (message.type === 'entry') this.#entries[message.key] = message.value
     else if (message.type === 'leave') this.#lastStep = Math.min(this.#lastStep, message.step)
     else if (this.#expects(from, message)) this.#inbox.set(keyOf(message, from), message)
     this.#wake()
@@ -255,19 +351,19 @@ export class StepExchange {
     const [heard, before] = [{ limit: 0, isLast: false }, this.#norms]
     for (let piece = place; piece < this.#pieces; piece += this.#members.length) {
       const { start, end } = this.#pieceAt(piece)
-      const sent: MemberPiece[] = []
+      const members: MemberPiece[] = []
       for (const id of this.#members) {
         const got = id === mesh.self ? undefined : await this.#take({ type: 'gradient', step, piece }, id)
         if (got === null) return heard
         heard.isLast ||= got?.isLast === true
         const { norm, targets } = got ?? own
-        sent.push({ norm, targets, bytes: got?.values ?? null })
+        members.push({ norm, targets, bytes: got?.values ?? null })
       }
-      this.#norms = sent.map(({ norm }) => norm)
-      const members = withoutRepeats(sent, before)
-      heard.limit = normLimit(members, clip)
+      const { limit, plausible } = judgeNorms(members, before, clip)
+      this.#norms = members.map(({ norm }) => norm)
+      heard.limit = limit
       const { bytes, corrupt, cosines } = await runJob(world, 'averagePiece', {
-        ...{ gradient: own.values, start, end, members, limit: heard.limit },
+        ...{ gradient: own.values, start, end, members, plausible },
         measuresAgreement: piece === place,
       })
       for (const member of corrupt) this.#observed.corrupt.add(member)

@@ -13,6 +13,8 @@ export interface RunPaths {
   readonly genesis: string
   /** The options with which `skein up` started the run. */
   readonly given: string
+  /** The secret by which the peers of `skein up` know each other. */
+  readonly teamKey: string
   /** The last address of the page for browsers that join the training. */
   readonly page: string
   /** The results of the latest `skein eval --compare`. */
@@ -85,7 +87,7 @@ export interface PeerPaths {
 
 /** What the stages of a run share, and what commands have made of its results. */
 export const OF_WHOLE_RUN =
-  /^(given\.(json|yaml)|export(-.+)?|\.skein-report|report\.html|plots|table\.md|curves\.csv|tensorboard)$/
+  /^(given\.(json|yaml)|team\.key|export(-.+)?|\.skein-report|report\.html|plots|table\.md|curves\.csv|tensorboard)$/
 
 /** Tokens of large texts, shared by all runs in the same folder. */
 export const textsBeside = (root: string): string => join(dirname(resolve(root)), '.texts')
@@ -109,6 +111,7 @@ export function runPaths(root: string): RunPaths {
     tensorboard: join(root, 'tensorboard'),
     genesis: join(root, 'genesis.json'),
     given: join(root, 'given.json'),
+    teamKey: join(root, 'team.key'),
     page: join(root, 'page.json'),
     comparison: join(root, 'comparison.json'),
     corpus: join(root, 'corpus.tokens'),

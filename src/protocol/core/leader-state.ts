@@ -7,7 +7,7 @@
 import type { AssignmentId, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
 import type { Table } from '../../base/table.js'
 import type { Comparison } from '../outer/harm.js'
-import type { StepChoice } from '../recipe/shared-steps.js'
+import type { StepChoice, TeamChoice } from '../recipe/shared-steps.js'
 import type { BroadcastLink } from './ledger/broadcast.js'
 import type { SiteLoss } from './ledger/entries.js'
 import type { LedgerState, Member } from './ledger/ledger.js'
@@ -193,6 +193,8 @@ export interface SharingRecord {
   readonly exchangesMs: readonly number[]
   /** The members whose gradients or norms disagreed with the others', in each of those rounds. */
   readonly dissenters: readonly (readonly PeerId[])[]
+  /** What carried the gradients in the latest of them. */
+  readonly by?: TeamChoice['by']
   /** The latest break from sharing. */
   readonly pause?: {
     readonly reason: StepChoice

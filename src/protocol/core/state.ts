@@ -39,6 +39,8 @@ export interface PeerSetup {
     readonly role: Role
     /** Multiaddrs where other peers can reach this one. */
     readonly addresses: readonly string[]
+    /** The same for machines that one owner has started together, and whose engines can form a group. */
+    readonly owner?: string
     /** In a federated run, this describes the dataset of the peer's site. */
     readonly siteDataset?: SiteDataset
     /** The invitation with which the peer joined. Its limits may name the peer's site. */

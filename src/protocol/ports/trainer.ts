@@ -11,6 +11,7 @@ import type { AdapterConfig } from '../swarmfile/adapter-schema.js'
 import type { Packing } from '../swarmfile/genesis.js'
 import type { InnerConfig } from '../swarmfile/inner-schema.js'
 import type { ModelChoice } from '../swarmfile/model-schema.js'
+import type { GroupSupport, GroupTurn, JudgeStep, MeetingReply, MeetingRequest } from './group.js'
 
 /**
  * The tokens of a corpus, split into training and validation sets. Arrays use shared memory, so that threads
@@ -75,6 +76,8 @@ export interface TrainerSetup {
   readonly device: number | null
   /** Several GPUs, which divide the rows of each batch. */
   readonly devices?: readonly number[] | 'all'
+  /** The network interfaces on which its GPUs may talk to others; only loopback by default. */
+  readonly interfaces?: readonly string[]
   /** For the files of an engine in another process; a temporary one by default. */
   readonly folder?: string
   readonly threads: number
@@ -118,6 +121,8 @@ export interface EngineInfo {
   readonly isOnGpu?: boolean
   /** A GPU that could be used but is not; absent if there is none, or if another engine was requested. */
   readonly idleGpu?: IdleGpu
+  /** Set if it can add up gradients with the engines of its team. */
+  readonly group?: GroupSupport
   /** How to get a faster engine. */
   readonly advice?: string
 }
@@ -198,6 +203,8 @@ export interface Round {
   readonly isTrial?: true
   /** Set if the steps are shared with a team. It is called in each step, between the gradient and the update. */
   readonly average?: AverageGradient
+  /** Takes the place of `average` if the team's engines have formed a group. */
+  readonly group?: { readonly first: GroupTurn | null; readonly judge: JudgeStep }
   /**
    * Takes only one half of the first step: it returns the unclipped gradient, or updates with a given one. Simulations
    * need this, because one trainer computes for all members of a team.
@@ -329,6 +336,8 @@ export interface Trainer {
    */
   train(round: Round, onStep: (report: StepProgress) => void): Promise<RoundResult>
   abort(): void
+  /** Begins or continues to form a group, if `info` says that it can. It returns after a moment, to be called again. */
+  meet?(request: MeetingRequest): Promise<MeetingReply>
   /** Lets the running round end as usual after its current step. */
   cutShort?(): void
   /** Frees the GPU's memory until another call needs it. Does nothing while the trainer is busy. */

@@ -7,6 +7,7 @@ import { sum } from '../../base/statistics.js'
 import { fixedShareOfStep } from '../inner/muon-work.js'
 import type { BatchShare } from '../inner/round-plan.js'
 import { averagingMs } from '../outer/round-costs.js'
+import type { GroupBackend } from '../ports/group.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 
 /** The machines of a cluster share their steps, or this is why they do not. */
@@ -25,6 +26,8 @@ export interface TeamChoice {
   /** In a federated run, this is the name of a site. */
   readonly cluster: string
   readonly choice: StepChoice
+  /** What carries the gradients of shared steps, once a round has shown it. */
+  readonly by?: GroupBackend | 'skein'
 }
 
 /** A machine that could share its steps. */
@@ -82,5 +85,9 @@ function largestShare(time: number, run: RunConfig): BatchShare | null {
   return share > 0 ? { share, cost: 1 - (1 - fixed) * (1 - share) } : null
 }
 
-/** The least that an exchange takes on any network, with its two hops between processes. A trial measures the real time. */
-export const leastExchangeMs = (parameters: number): number => 3 + averagingMs(parameters)
+/**
+ * The least that an exchange takes on any network, with its two hops between processes. A trial measures the real time. In a
+ * group, the exchange may hide behind the backward pass.
+ */
+export const leastExchangeMs = (parameters: number, inGroup = false): number =>
+  3 + (inGroup ? 0 : averagingMs(parameters))

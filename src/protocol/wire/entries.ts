@@ -12,6 +12,7 @@ import { maxReturnedIntervals, maxTeam } from '../core/ledger/limits.js'
 import type { UpdateSize } from '../core/ledger/manifest.js'
 import { type RoundPlan, shareUnit } from '../inner/round-plan.js'
 import type { TunedStep } from '../outer/optimizers/delayed-nesterov.js'
+import { groupBackends } from '../ports/group.js'
 import { stepChoices } from '../recipe/shared-steps.js'
 import type { Tuning } from '../recipe/tuning.js'
 import { stopSchema } from '../swarmfile/stop-schema.js'
@@ -32,7 +33,7 @@ import {
   votersSchema,
   whole,
 } from './fields.js'
-import { sharingSchema } from './shared-steps.js'
+import { ownerTagSchema, sharingSchema } from './shared-steps.js'
 import { siteDatasetSchema, siteLossesSchema } from './sites.js'
 import { bookmarkSchema, streamOrderSchema } from './stream.js'
 
@@ -95,7 +96,13 @@ export const tuningSchema = exactly<Tuning>()(
     needReplicas: z.array(name).readonly().optional(),
     overlaps: z.literal(true).optional(),
     teams: z
-      .array(z.strictObject({ cluster: name, choice: z.enum(stepChoices) }))
+      .array(
+        z.strictObject({
+          cluster: name,
+          choice: z.enum(stepChoices),
+          by: z.enum([...groupBackends, 'skein']).optional(),
+        }),
+      )
       .readonly()
       .optional(),
   }),
@@ -234,6 +241,8 @@ const entrySchemas = [
     role: roleSchema,
     /** The local steps per second in the peer's calibration; null if there was no calibration. */
     speed: speed.nullable(),
+    /** The same for machines that one owner has started together, and whose engines can form a group. */
+    owner: ownerTagSchema.optional(),
     /** The peer's multiaddrs, so that everyone who follows the ledger can dial it. */
     addresses: addressesSchema,
     /** The invitation by which the peer joined; null for the founder, and in runs that are open to everyone. */

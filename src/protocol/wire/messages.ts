@@ -26,6 +26,7 @@ import {
   whole,
 } from './fields.js'
 import { manifestSchema } from './manifest.js'
+import { ownerTagSchema } from './shared-steps.js'
 import { siteDatasetSchema, sitesTableFields } from './sites.js'
 
 /** Maximum number of ledger entries in one message; an entry takes 60 to 400 bytes. */
@@ -159,6 +160,8 @@ const toLeader = [
     role: roleSchema,
     /** The local steps per second in a short calibration; null if there was no calibration. */
     speed: speed.nullable(),
+    /** The same for machines that one owner has started together, and whose engines can form a group. */
+    owner: ownerTagSchema.optional(),
     /** The sender's assignments in progress, even if they were restored after a restart or continued without a leader. */
     holding: assignmentsSchema,
     /** Where the sender's log ends; null if it has no log. */

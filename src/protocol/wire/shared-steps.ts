@@ -2,6 +2,7 @@
 
 import * as z from 'zod'
 import { maxTeam } from '../core/ledger/limits.js'
+import { groupBackends } from '../ports/group.js'
 import { addressesSchema, assignmentIdSchema, index, type Parsed, peerIdSchema, whole } from './fields.js'
 
 /** A gradient travels in pieces of at most this many values, in bfloat16. */
@@ -24,6 +25,8 @@ export const sharingSchema = z.strictObject({
   /** How long a member waits for the others to begin, and then for the average of each step. */
   startMs: ms,
   waitMs: ms,
+  /** Set if they all say that they have the same owner and backend, so that they should offer each other a group. */
+  mayGroup: z.literal(true).optional(),
 })
 
 /** What a member has observed in the shared steps of a round. */
@@ -32,6 +35,8 @@ export const sharingReportSchema = z.strictObject({
   /** The exchanges that it began, and their total duration. */
   steps: whole,
   ms,
+  /** Set if the engines added up the gradients in a group. */
+  backend: z.enum(groupBackends).optional(),
   /** Set if it finished the round alone, because somebody was late or gone. */
   isBroken: z.literal(true).optional(),
   /** Set if it took no part, because it has too little memory. */
@@ -42,11 +47,27 @@ export const sharingReportSchema = z.strictObject({
   agreement: z.array(z.number()).max(maxTeam).readonly().optional(),
 })
 
+/** Names an owner and a backend, or proves that a peer has that owner. */
+export const ownerTagSchema = z.string().max(32)
+
+export type GroupOffer = Parsed<typeof groupOfferSchema>
+const groupOfferSchema = z.strictObject({
+  backend: z.enum(groupBackends),
+  ranks: index.max(64),
+  proof: ownerTagSchema,
+  /** The team that formed the group in which the sender still is with these members. */
+  formedBy: assignmentIdSchema.optional(),
+})
+
 const team = assignmentIdSchema
 const piece = { team, step: index, piece: whole, values: z.instanceof(Uint8Array) as z.ZodType<Uint8Array> }
 
 export type StepMessage = z.infer<typeof stepMessageSchema>
 export const stepMessageSchema = z.discriminatedUnion('type', [
+  // The sender has begun a round that may have a group. Without an offer, it cannot be in one.
+  z.strictObject({ type: z.literal('offer'), team, offer: groupOfferSchema.optional() }),
+  // An entry of the store through which the ranks find each other.
+  z.strictObject({ type: z.literal('entry'), team, key: z.string().max(256), value: z.string() }),
   // The sender has its first gradient, and accepts those of the others from now on.
   z.strictObject({ type: z.literal('ready'), team }),
   // The sender takes no part in the steps after this one.

@@ -12,7 +12,7 @@ export class EngineInUse {
 
   /**
    * @param replace opens another engine in place of the failed one
-   * @param warn called with a warning after the engine was replaced
+   * @param warn called with a warning about the engine, such as that it was replaced
    */
   constructor(
     engine: Engine,
@@ -41,6 +41,10 @@ export class EngineInUse {
       await this.#replaceEngine(what, asError(error))
       return this.do(what, work)
     }
+  }
+
+  warnOf(problem: string): void {
+    this.warn(problem, this.#engine)
   }
 
   /** Frees the engine's GPU, unless it has done no work since the last time. */

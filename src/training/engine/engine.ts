@@ -4,6 +4,14 @@
 import type { WritableHandle } from '../../base/vectors.js'
 import type { Int8Range } from '../../protocol/inner/packed-row.js'
 import type { BatchSettings } from '../../protocol/inner/round-plan.js'
+import type {
+  GroupOutcome,
+  GroupSum,
+  GroupSupport,
+  GroupTurn,
+  MeetingReply,
+  MeetingRequest,
+} from '../../protocol/ports/group.js'
 import type { EngineInfo, IdleGpu, InnerState, MemoryReport } from '../../protocol/ports/trainer.js'
 import type { Architecture } from '../model/architecture.js'
 import type { TextModel } from '../model/model.js'
@@ -29,6 +37,9 @@ export interface Engine {
   readonly advice?: string
   /** GPUs that divide the rows of a batch, if there can be several. */
   readonly ranks?: number
+  /** Set if its sessions can share steps in a group, which `meet` forms. */
+  readonly group?: GroupSupport
+  meet?(request: MeetingRequest): Promise<MeetingReply>
   /** The memory footprint of each way in which it can train, the fastest first. */
   footprints?(): Promise<readonly Footprint[]>
   /** Its peak use of GPU memory; null if unknown. */
@@ -88,7 +99,7 @@ export interface Recovery {
 }
 
 export const infoOf = (
-  { name, reason, remarks, threads, memory, isOnGpu, idleGpu, advice }: Engine,
+  { name, reason, remarks, threads, memory, isOnGpu, idleGpu, advice, group }: Engine,
   { layout, frozen }: Architecture,
 ): EngineInfo => ({
   name,
@@ -101,6 +112,7 @@ export const infoOf = (
   isOnGpu,
   idleGpu,
   advice,
+  group,
 })
 
 /** AdamW's state before the first update. */
@@ -199,6 +211,12 @@ export interface TrainingSession {
    * Returns its norm before clipping. If that is not finite, the state does not change.
    */
   update(gradient: Float32Array, learningRate: number, adamw?: BatchSettings): Promise<number>
+  /** Compiles the step for batches like this one, if that pays. Resolves to a warning if it fails. */
+  compile?(tokens: Int32Array): Promise<string | null>
+  /** Adds up the gradient of a batch with those of the engine's group. */
+  share?(tokens: Int32Array, turn: GroupTurn, onIdle?: () => void): Promise<GroupOutcome>
+  /** Takes an optimizer step with the mean of that sum. */
+  adopt?(sum: GroupSum, learningRate: number, adamw?: BatchSettings): Promise<void>
   /**
    * Moves the parameters towards `anchor`, by this fraction of the distance. The inner state does not change.
    */

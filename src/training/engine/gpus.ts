@@ -75,10 +75,13 @@ export function freeGpuMemory(device: number | null, ask = askDriver, env = proc
 }
 
 /**
- * The index of the visible NVIDIA GPU with the most free memory, and how many are visible. Null unless there are
- * several that report it.
+ * The index of the visible NVIDIA GPU with the most free memory, how many are visible, and those that have at least half
+ * as much. Null unless there are several that report it.
  */
-export function emptiestGpu(ask = askDriver, env = process.env): { index: number; count: number } | null {
+export function emptiestGpu(
+  ask = askDriver,
+  env = process.env,
+): { index: number; count: number; idle: number[] } | null {
   const seen = visibleGpus(env)
   if (seen?.length === 1) return null
   try {
@@ -91,7 +94,12 @@ export function emptiestGpu(ask = askDriver, env = process.env): { index: number
       gpus.find(([index, uuid]) => name === index || (name.startsWith('GPU-') && uuid.startsWith(name)))
     const free = (seen?.map(named) ?? gpus).map((gpu) => Number(gpu?.[2]))
     if (free.length < 2 || free.some(Number.isNaN)) return null
-    return { index: free.indexOf(Math.max(...free)), count: free.length }
+    const most = Math.max(...free)
+    return {
+      index: free.indexOf(most),
+      count: free.length,
+      idle: [...free.keys()].filter((i) => 2 * free[i] >= most),
+    }
   } catch {
     return null
   }

@@ -16,6 +16,7 @@ import { dataAt, maxSteps, positionAt, rowsAt, shouldContinue } from '../../prot
 import { StreamedRows } from '../../protocol/inner/streamed-rows.js'
 import { StreamedBatches } from '../../protocol/inner/token-stream.js'
 import { isLarge } from '../../protocol/outer/memory.js'
+import type { GroupTurn, MeetingReply, MeetingRequest } from '../../protocol/ports/group.js'
 import {
   type BatchProgress,
   type BatchRequest,
@@ -67,8 +68,8 @@ interface StepResult {
   /** Only set if the round sends a gradient. */
   readonly gradient: Float32Array | null
   readonly targets?: number
-  /** Set in a shared step: how long it waited for the team, and whether the team's round ends with it. */
-  readonly shared?: { readonly waitedMs: number; readonly isLast: boolean }
+  /** Set in a shared step: how long it waited for the team, whether the team's round ends with it, and its next turn. */
+  readonly shared?: { readonly waitedMs: number; readonly isLast: boolean; readonly next?: GroupTurn | null }
 }
 
 /** Lets the caller watch and abort a round. */
@@ -163,6 +164,11 @@ export class LocalTrainer {
     return this.engine.release(() => this.#state.leaveEngine())
   }
 
+  meet(request: MeetingRequest): Promise<MeetingReply> {
+    const replaced = { entries: {}, isOver: true, failure: 'its engine was replaced' }
+    return this.engine.do('the meeting with its team', async ({ meet }) => meet?.(request) ?? replaced)
+  }
+
   initial(): Float32Array {
     return this.model.initial(this.setup.seed)
   }
@@ -175,6 +181,8 @@ export class LocalTrainer {
       if (this.#streamed instanceof StreamedRows) this.#streamed.standIn()
       const tokens = this.#batch(0, 0)
       const operations = this.model.operations * this.setup.inner.batch
+      const warning = await session.compile?.(tokens)
+      if (warning) this.engine.warnOf(warning)
       const times: number[] = []
       while (!isCalibrated(times, this.engine.name, operations)) {
         this.#refuseWhenClosing()
@@ -240,13 +248,15 @@ export class LocalTrainer {
         const step = ++steps
         if (control.isAborted()) throw new RoundAborted(`aborted before step ${step} of ${round.steps}`)
         const start = performance.now()
-        const emulate = async () => {
+        const emulate = async (waitedMs?: number) => {
           const at = performance.now()
-          const sleepMs = this.#pace.sleepMs(at - start, at, round.plan?.batch?.cost)
+          if (waitedMs !== undefined) this.#pace.begin(start + waitedMs)
+          const sleepMs = this.#pace.sleepMs(at - start - (waitedMs ?? 0), at, round.plan?.batch?.cost)
           if (sleepMs > 0) await control.sleep(sleepMs)
           emulatedMs += performance.now() - at
         }
-        last = await this.#step(session, round, step, batches, emulate)
+        const turn = last?.shared?.next === undefined ? round.group?.first : last.shared.next
+        last = await this.#step(session, round, step, batches, emulate, turn)
         const { loss, learningRate, norm, shared } = last
         if (shared === undefined) await emulate()
         const ms = performance.now() - start - (shared?.waitedMs ?? 0)
@@ -368,7 +378,8 @@ export class LocalTrainer {
     round: Round,
     step: number,
     batches: Prefetcher,
-    emulate: () => Promise<void>,
+    emulate: (waitedMs?: number) => Promise<void>,
+    turn?: GroupTurn | null,
   ): Promise<StepResult> {
     const given = localStep(this.setup, round, step)
     if (given.kind === 'pull') {
@@ -376,7 +387,7 @@ export class LocalTrainer {
       return { loss: null, learningRate: 0, gradient: null }
     }
     const learningRate = given.kind === 'descent' ? given.learningRate : 0
-    const { average, halfStep, plan } = round
+    const { average, group, halfStep, plan } = round
     if (halfStep instanceof Float32Array) {
       await session.update(halfStep, learningRate, plan?.adamw)
       return { loss: null, learningRate, gradient: null }
@@ -398,11 +409,28 @@ export class LocalTrainer {
       requireFinite({ ...metrics, norm }, round, step)
       return { ...metrics, norm, learningRate, gradient: null, shared }
     }
-    const metrics = await session.step(tokens, learningRate, plan?.adamw, () => {
+    const prefetch = () => {
       if (step < maxSteps(round) && this.#streamed === null) batches.prefetch(step + 1)
-    })
-    requireFinite(metrics, round, step)
-    return { ...metrics, learningRate, gradient: null }
+    }
+    const alone = async (): Promise<StepResult> => {
+      const metrics = await session.step(tokens, learningRate, plan?.adamw, prefetch)
+      requireFinite(metrics, round, step)
+      return { ...metrics, learningRate, gradient: null }
+    }
+    if (group === undefined) return alone()
+    const beganAt = performance.now()
+    const outcome = turn
+      ? ((await session.share?.(tokens, turn, prefetch)) ?? { failure: 'its engine was replaced' })
+      : null
+    const { loss, ...verdict } = await group.judge(outcome)
+    const sum = loss !== undefined && outcome !== null && 'members' in outcome ? outcome : null
+    // A step that has failed in the group is repeated alone, and its first attempt counts as waiting.
+    const waitedMs = sum?.waitedMs ?? performance.now() - beganAt
+    if (sum !== null) await session.adopt!(sum, learningRate, plan?.adamw)
+    const result =
+      sum === null ? await alone() : { loss: loss!, norm: sum.norm, learningRate, gradient: null }
+    await emulate(waitedMs)
+    return { ...result, shared: { ...verdict, waitedMs } }
   }
 
   /** The rows that a stream has to get ready for a step, or for the last one. */

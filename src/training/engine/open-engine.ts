@@ -3,7 +3,7 @@
 import { shipped } from '../../base/shipped-files.js'
 import { UserError } from '../../base/user-error.js'
 import type { IdleGpu, TrainerSetup } from '../../protocol/ports/trainer.js'
-import { requirePython } from '../external/launches.js'
+import { type Devices, requirePython } from '../external/launches.js'
 import { usesTransformers } from '../model/families/families.js'
 import type { Int8File, Model } from '../model/model.js'
 import type { InnerOptions } from '../model/muon.js'
@@ -41,7 +41,8 @@ import { openTorch } from './torch/torch-engine.js'
 import { FailedSelfCheck, FailedTrial, isBroken, UnusableEngine } from './unusable.js'
 
 /** What the user requested. */
-export interface EngineChoice extends Pick<TrainerSetup, 'devices' | 'folder'> {
+export interface EngineChoice extends Pick<TrainerSetup, 'folder' | 'interfaces'> {
+  readonly devices?: Devices
   /** One of engineNames. */
   readonly engine: string
   /** Index of one of several GPUs; null if none was requested. */
@@ -135,7 +136,7 @@ const fastEngines = [
 ] as const satisfies ConcreteName[]
 
 /**
- * With `devices: 'all'`, PyTorch trains on all GPUs if it finds several. Any other machine chooses as it would without.
+ * With `devices: 'all'` or large steps, PyTorch trains on all GPUs if it finds several. Any other machine chooses as it would without.
  *
  * @param load loads the engines; a parameter so that tests need none of them installed
  * @param gpu the provider that would use this machine's GPU; null if there is no GPU
@@ -156,14 +157,29 @@ interface Chosen {
   readonly open: (work: Work) => Promise<Engine>
 }
 
+/** A step of so many operations is worth dividing among GPUs. One of them takes tens of milliseconds for it. */
+const MANY_GPUS_OPERATIONS = 1e13
+
+/** Several peers on one machine get a GPU each. */
+const needsAllGpus = (
+  { device, devices }: EngineChoice,
+  { model, batch, onlyReads, localPeers = 1 }: Work,
+): boolean =>
+  device === null &&
+  devices === undefined &&
+  !onlyReads &&
+  localPeers === 1 &&
+  model.operations * batch >= MANY_GPUS_OPERATIONS
+
 async function chooseEngine(
-  choice: EngineChoice,
+  asked: EngineChoice,
   work: Work,
   load: Loaders,
   gpu: ReturnType<typeof providerForGpu>,
   checks: typeof int8Checks,
 ): Promise<Chosen> {
   registerGradients()
+  const choice = needsAllGpus(asked, work) ? { ...asked, devices: 'idle' as const } : asked
   const name = Array.isArray(choice.devices) ? 'torch' : parseEngineName(choice.engine)
   checkDevice(name, choice.device)
   if (name === 'auto') return chooseFastest(choice, work, load, gpu, checks)

@@ -12,12 +12,13 @@ import {
 import { UnusableEngine } from '../engine/unusable.js'
 import type { Launch } from './program.js'
 import { packageFolder } from './python.js'
+import { temporaryFolder } from './temporary-files.js'
 
-/** GPUs by their indexes; null if none were asked for. */
-export type Devices = readonly number[] | 'all' | null
+/** GPUs by their indexes; null if none were asked for. `idle` leaves out those that other programs have filled. */
+export type Devices = readonly number[] | 'all' | 'idle' | null
 
 const showingOnly = (devices: Devices): Record<string, string> =>
-  devices === null || devices === 'all'
+  devices === null || typeof devices === 'string'
     ? {}
     : {
         CUDA_DEVICE_ORDER: process.env.CUDA_DEVICE_ORDER ?? 'PCI_BUS_ID',
@@ -27,6 +28,12 @@ const showingOnly = (devices: Devices): Record<string, string> =>
 const onThreads = (threads: number) => ({
   OMP_NUM_THREADS: String(threads),
   MKL_NUM_THREADS: String(threads),
+})
+
+/** Otherwise glibc returns large buffers to the system at every step, which takes up to a third of its time. */
+export const keepingMemory = (env = process.env) => ({
+  MALLOC_MMAP_MAX_: env.MALLOC_MMAP_MAX_ ?? '0',
+  MALLOC_TRIM_THRESHOLD_: env.MALLOC_TRIM_THRESHOLD_ ?? String(2 ** 34),
 })
 
 export const loopLaunch = (
@@ -52,10 +59,11 @@ export interface TransformersModel {
 }
 
 /**
- * Several devices make the trainer a group, with one rank on each. Only PyTorch knows how many `all` are, so the
- * trainer then starts the group itself. Without devices, it takes the emptiest GPU.
+ * With several devices, the trainer starts a rank on each. Only PyTorch knows how many `all` are. Without devices, it
+ * takes the emptiest GPU.
  *
  * @param model null for skein's own architectures, which are described to it later
+ * @param interfaces those on which NCCL may listen
  */
 export function trainerLaunch(
   model: TransformersModel | null,
@@ -63,25 +71,20 @@ export function trainerLaunch(
   threads: number,
   folder: string,
   env = process.env,
+  interfaces: readonly string[] = ['lo'],
 ): Launch {
-  const ranks = devices === 'all' ? 1 : (devices?.length ?? 1)
-  const groupOf = (count: number | 'gpu') => [
-    ...['--standalone', '--local-addr=127.0.0.1', `--nproc-per-node=${count}`],
-    ...['-m', 'skein.trainer'],
-  ]
-  const emptiest = devices === null ? emptiestGpu() : null
-  const settings =
-    devices === 'all' ? { needsGpu: false, torchrun: groupOf('gpu') } : { needsGpu: devices !== null }
+  const emptiest = devices === null || devices === 'idle' ? emptiestGpu() : null
+  const settings = {
+    needsGpu: Array.isArray(devices),
+    ranks: typeof devices === 'string' ? null : (devices?.length ?? 1),
+    ...(devices !== null && { folder: temporaryFolder() }),
+  }
   const pretrained = model && { ...model, folder: resolve(model.folder) }
   return {
-    command: [
-      pythonOf(env),
-      '-m',
-      ...(ranks === 1 ? ['skein.trainer'] : ['torch.distributed.run', ...groupOf(ranks)]),
-    ],
+    command: [pythonOf(env), '-m', 'skein.trainer'],
     name: model === null ? 'PyTorch' : 'transformers',
     env: {
-      ...showingOnly(emptiest === null ? devices : [emptiest.index]),
+      ...showingOnly(emptiest === null ? devices : devices === 'idle' ? emptiest.idle : [emptiest.index]),
       CUDA_DEVICE_ORDER: env.CUDA_DEVICE_ORDER ?? 'PCI_BUS_ID',
       SKEIN_SETTINGS: JSON.stringify({ pretrained, ...settings }),
       PYTHONPATH: [packageFolder, ...(env.PYTHONPATH ? [env.PYTHONPATH] : [])].join(delimiter),
@@ -89,10 +92,11 @@ export function trainerLaunch(
       PYTHONDONTWRITEBYTECODE: '1',
       // A model's configuration can name kernels on the hub, which are code.
       HF_HUB_OFFLINE: '1',
-      // Otherwise glibc returns large buffers to the system at every step, which takes up to a third of its time.
-      MALLOC_MMAP_MAX_: env.MALLOC_MMAP_MAX_ ?? '0',
-      MALLOC_TRIM_THRESHOLD_: env.MALLOC_TRIM_THRESHOLD_ ?? String(2 ** 34),
-      ...(ranks === 1 && onThreads(threads)),
+      ...keepingMemory(env),
+      NCCL_SOCKET_IFNAME: env.NCCL_SOCKET_IFNAME ?? `=${interfaces.join()}`,
+      // Otherwise PyTorch would end the process when a member of its team fails.
+      TORCH_NCCL_ASYNC_ERROR_HANDLING: '0',
+      ...onThreads(threads),
     },
     folder,
   }

@@ -93,6 +93,7 @@ export async function transformersTrainer(
       deaths = 0
       return result
     },
+    meet: (request) => turns(() => local.meet(request)),
     abort: () => running.abort(),
     releaseGpu: async () => {
       if (turns.activeCount === 0) await turns(() => local.releaseGpu())
@@ -133,7 +134,10 @@ async function engineOf(
   const layout = model.layout.tensors.map((tensor) => ({ ...tensor, decayed: tensor.shape.length > 1 }))
   const description = { sizes: { rowLength, predictions }, layout, options: inner, muon: null }
   const { isGpu, gpus } = await torch.describe()
-  const count = isGpu && device === null && devices === undefined ? (emptiestGpu()?.count ?? gpus) : 0
+  const count =
+    isGpu && hello.ranks === 1 && device === null && devices === undefined
+      ? (emptiestGpu()?.count ?? gpus)
+      : 0
   return {
     ...(await sessionsOf({ torch, architecture: model, microBatch }, description)),
     name: 'external',

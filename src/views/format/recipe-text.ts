@@ -33,14 +33,17 @@ const choices: Readonly<Record<StepChoice, string>> = {
   'counts-versions': `${separate} the run ends after a number of versions`,
 }
 
+const carriers = { nccl: ', with NCCL', gloo: ', with gloo', skein: ", over skein's connections" }
+
 /** `in north and south, the machines average their gradients in every step`, for each choice that the leader has made */
-export const sharingTexts = (teams: readonly TeamChoice[] = []): string[] =>
-  stepChoices.flatMap((choice) => {
-    const clusters = teams.filter((team) => team.choice === choice).map(({ cluster }) => cluster)
-    return clusters.length === 0
-      ? []
-      : `in ${new Intl.ListFormat('en-GB').format(clusters)}, ${choices[choice]}`
-  })
+export function sharingTexts(teams: readonly TeamChoice[] = []): string[] {
+  const ordered = stepChoices.flatMap((choice) => teams.filter((team) => team.choice === choice))
+  const byText = Map.groupBy(ordered, ({ choice, by }) => choices[choice] + (by ? carriers[by] : ''))
+  return [...byText].map(
+    ([text, some]) =>
+      `in ${new Intl.ListFormat('en-GB').format(some.map(({ cluster }) => cluster))}, ${text}`,
+  )
+}
 
 export function batchShareText({ share, conversations }: RecordOf<'batch-share'>): string {
   if (share === 0)

@@ -133,7 +133,10 @@ describe('A model of transformers', () => {
       inner: { ...tiny.inner, batch: 5, warmupSteps: 0, epsilon: 1e-4 },
     }
     const launch = trainerLaunch(model, devices, 1, at(`ranks-${devices?.length}`))
-    const env = { ...launch.env, SKEIN_SETTINGS: JSON.stringify({ pretrained: model, needsGpu: false }) }
+    const env = {
+      ...launch.env,
+      SKEIN_SETTINGS: launch.env!.SKEIN_SETTINGS.replace('"needsGpu":true', '"needsGpu":false'),
+    }
     const program = await TrainerProgram.start({ ...launch, env })
     programs.push(program)
     const trainer = await transformersTrainer(program, { ...setup, maxMemory }, warn)

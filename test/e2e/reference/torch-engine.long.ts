@@ -26,7 +26,7 @@ import { tinySetup } from '../../training/engine/setup.js'
 import { relativeDifference } from '../../training/model/backend.js'
 import { smallDecoders, withAdapters } from '../../training/model/with-adapters.js'
 import { computesAsCompiled, decoders, trainsBesideCompiled } from './beside-compiled.js'
-import { missingTorch } from './torch-python.js'
+import { missingTorch, startRanks } from './torch-python.js'
 
 await describeEngine('torch')
 
@@ -68,13 +68,7 @@ describe('The engine torch', function () {
     before(() => registerGradients())
     afterEach(() => program.close())
     async function enginesOn(devices: number[]): Promise<MakeEngine> {
-      const launch = trainerLaunch(null, devices, 1, temporaryFolder())
-      const env = {
-        ...launch.env,
-        SKEIN_SETTINGS: '{"needsGpu": false}',
-        ...(process.platform === 'linux' && { GLOO_SOCKET_IFNAME: 'lo' }),
-      }
-      program = await TrainerProgram.start({ ...launch, env })
+      program = await startRanks(devices.length)
       return enginesIn(program, 1, false)
     }
     const trainerOf = async (make: MakeEngine) => trainerOn(await make(model, setup.inner, 2))
@@ -117,8 +111,7 @@ describe('The engine torch', function () {
 import torch
 torch.cuda.device_count, torch.cuda.is_available = lambda: 2, lambda: True
 import skein.trainer.__main__`
-      const env = { ...launch.env, ...(process.platform === 'linux' && { GLOO_SOCKET_IFNAME: 'lo' }) }
-      program = await TrainerProgram.start({ ...launch, command: [launch.command[0], '-c', withTwo], env })
+      program = await TrainerProgram.start({ ...launch, command: [launch.command[0], '-c', withTwo] })
       assert.equal(program.hello.ranks, 2)
     })
 

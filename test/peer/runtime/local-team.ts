@@ -1,6 +1,7 @@
 // The machines of a team in one process, whose messages arrive at once unless a test holds them back.
 import { assignmentId, type PeerId, peerId } from '../../../src/base/ids.js'
 import { type StepExchange, StepExchanges } from '../../../src/peer/runtime/step-exchange.js'
+import { type GroupParts, TeamGroups } from '../../../src/peer/runtime/team-groups.js'
 import type { World } from '../../../src/peer/runtime/world.js'
 import type { Assignment } from '../../../src/protocol/core/ledger/entries.js'
 import type { StepChannel } from '../../../src/protocol/ports/mesh.js'
@@ -18,9 +19,11 @@ export class LocalTeam {
     world: Pick<World, 'now' | 'later' | 'yieldToEventLoop'>,
     private readonly times = { startMs: 2_000, waitMs: 500 },
     isOfSite?: (peer: PeerId) => boolean,
+    /** What each member needs for a group. With this, the leader expects one. */
+    private readonly groupParts?: (member: number) => GroupParts,
   ) {
     this.ids = Array.from({ length: size }, (_, i) => peerId(`member-${i}`))
-    this.#exchanges = this.ids.map((self) => {
+    this.#exchanges = this.ids.map((self, member) => {
       const steps: StepChannel = {
         listen: (hear) => void this.hear.set(self, hear),
         send: (to, message) => {
@@ -30,13 +33,23 @@ export class LocalTeam {
           return true
         },
       }
-      return new StepExchanges({ mesh: { self, steps, call: () => {} }, world, clip: 1, isOfSite })
+      const groups = groupParts && new TeamGroups(self, groupParts(member))
+      return new StepExchanges({ mesh: { self, steps, call: () => {} }, world, clip: 1, isOfSite, groups })
     })
   }
 
   /** Begins a member's round. */
-  open(member: number, round: Pick<Assignment, 'shard' | 'position' | 'steps' | 'plan'>): StepExchange {
-    const sharing = { team: assignmentId(1), members: this.ids.map((id) => ({ id })), ...this.times }
-    return this.#exchanges[member].open({ ...round, sharing } as unknown as Assignment)!
+  open(
+    member: number,
+    round: Pick<Assignment, 'shard' | 'position' | 'steps' | 'plan'>,
+    { team = 1, ids = this.ids } = {},
+  ): StepExchange {
+    const sharing = { team: assignmentId(team), members: ids.map((id) => ({ id })), ...this.times }
+    const group = this.groupParts && { mayGroup: true }
+    return this.#exchanges[member].open({
+      ...round,
+      deadlineMs: 20_000,
+      sharing: { ...sharing, ...group },
+    } as unknown as Assignment)!
   }
 }

@@ -101,7 +101,7 @@ async function phases(length: number, folder: string): Promise<void> {
         end: at + maxPieceValues,
       }))
       const members = [null, encodePiece(theirs)].map((bytes) => ({ bytes, norm: 1e9, targets: 1 }))
-      const { bytes } = averagePiece({ ...own, members, limit: 1e9, measuresAgreement: start === 0 })
+      const { bytes } = averagePiece({ ...own, members, plausible: [0, 1], measuresAgreement: start === 0 })
       takeMean({ ...theirs, bytes, limit: 1e9 })
     }
   })

@@ -82,9 +82,10 @@ describe('The emptiest GPU', () => {
     emptiestGpu(() => answer, { CUDA_VISIBLE_DEVICES: visible })
 
   it('is counted among the visible ones', () => {
-    assert.deepEqual(among(), { index: 1, count: 3 })
-    assert.deepEqual(among('2,0'), { index: 0, count: 2 })
-    assert.deepEqual(among('GPU-a,GPU-c3'), { index: 1, count: 2 })
+    assert.deepEqual(among(), { index: 1, count: 3, idle: [1] })
+    assert.deepEqual(among('2,0'), { index: 0, count: 2, idle: [0] })
+    assert.deepEqual(among('GPU-a,GPU-c3'), { index: 1, count: 2, idle: [1] })
+    assert.deepEqual(among(undefined, '0, GPU-a, 80\n1, GPU-b, 30\n2, GPU-c, 45\n')?.idle, [0, 2])
   })
 
   it('is left to CUDA if there is no choice, or the driver does not tell', () => {
@@ -100,10 +101,12 @@ describe('The emptiest GPU', () => {
   if (process.platform !== 'win32')
     it('is the one that PyTorch sees, unless others were requested', () =>
       withThreeGpus(async () => {
-        const seen = ([null, [2], 'all'] as const).map((devices) => trainerLaunch(null, devices, 1, '').env!)
+        const seen = ([null, [2], 'all', 'idle'] as const).map(
+          (devices) => trainerLaunch(null, devices, 1, '').env!,
+        )
         assert.deepEqual(
           seen.map((env) => env.CUDA_VISIBLE_DEVICES),
-          ['1', '2', undefined],
+          ['1', '2', undefined, '1'],
         )
         assert.match(seen[0].SKEIN_SETTINGS, /"needsGpu":false/)
       }))

@@ -348,6 +348,23 @@ describe('All GPUs', () => {
     assert.match(reason, /^passed its self-check on all GPUs/)
   })
 
+  it('are all taken for large steps, unless the user has chosen or other peers share the machine', async () => {
+    const devicesFor = async (changes: object, device: number | null = null) => {
+      let asked: unknown
+      const torch: LoadEngine = (choice) => {
+        asked = choice.devices
+        return torchOn(4, 4)(choice)
+      }
+      const large = { ...work, model: { ...model, operations: 1e13 }, ...changes }
+      await openEngine({ engine: 'torch', device, threads: 1 }, large, onMachine({ torch }), null)
+      return asked
+    }
+    assert.equal(await devicesFor({}), 'idle')
+    assert.equal(await devicesFor({}, 1), undefined)
+    for (const changes of [{ model }, { localPeers: 2 }, { onlyReads: true }])
+      assert.equal(await devicesFor(changes), undefined)
+  })
+
   it('are suggested if PyTorch takes one of several that the user did not choose', async () => {
     assert.match((await open({ torch: torchOn(4, 1) }, 'torch')).advice!, /one of .* 4 GPUs.*--device all/)
     assert.equal((await open({ torch: torchOn(4, 1) }, 'torch', 2)).advice, undefined)

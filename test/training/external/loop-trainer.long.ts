@@ -287,9 +287,9 @@ describe('The trainer for transformers', () => {
 
   it('is a group with a rank on each of several GPUs', () => {
     assert.deepEqual(launch(null).command.slice(1), ['-m', 'skein.trainer'])
-    assert.deepEqual(launch([1]).command, launch(null).command)
-    assert.match(launch([0, 2]).command.join(' '), /torch\.distributed\.run .*--nproc-per-node=2 -m skein/)
-    assert.match(launch('all').env!.SKEIN_SETTINGS, /"needsGpu":false,.*--nproc-per-node=gpu"/)
+    const ranksOf = (...devices: Parameters<typeof launch>) =>
+      JSON.parse(launch(...devices).env!.SKEIN_SETTINGS).ranks
+    assert.deepEqual([ranksOf(null), ranksOf([1]), ranksOf([0, 2]), ranksOf('all')], [1, 1, 2, null])
     assert.equal(launch([0, 2]).env?.CUDA_VISIBLE_DEVICES, '0,2')
   })
 

@@ -93,6 +93,7 @@ function joinMessage(state: PeerState): Join {
     addresses,
     through,
     ...(siteDataset && { home: siteDataset }),
+    ...(state.setup.self.owner && { owner: state.setup.self.owner }),
     ...turnRequest(state),
   }
 }

@@ -186,6 +186,7 @@ function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
       refusals: 0,
       settled: known?.settled ?? [],
       ...(ledgerSite && { home: ledgerSite }),
+      ...(entry.owner && { owner: entry.owner }),
       ...(known?.present && known.paused && { paused: true }),
       ...(known?.present && known.batch && { batch: known.batch }),
       ...(known?.present && known.splitAt !== undefined && { splitAt: known.splitAt }),

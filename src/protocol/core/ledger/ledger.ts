@@ -48,6 +48,8 @@ export interface Member {
   readonly revokedAlone?: string
   /** Whether its user has paused its training, or it waits for its data. */
   readonly paused?: boolean
+  /** The same for machines that one owner has started together, and whose engines can form a group. */
+  readonly owner?: string
   /** How it joined, if an invitation was needed. */
   readonly through: InvitationUsed | null
   /** Steps per second in the calibration before joining or in a later benchmark, used until a round is measured. */

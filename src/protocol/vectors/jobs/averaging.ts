@@ -31,17 +31,25 @@ const rounding = 1.01
 const sampledValues = 4096
 
 /**
- * The largest norm that is plausible in a step. It follows from the lower median, so that a faulty machine cannot raise
- * it, and all members get the same.
+ * The largest norm that is plausible in a step, and the places of the members within it. It follows from the lower
+ * median, so that a faulty machine cannot raise it, and all members get the same.
+ *
+ * @param before their norms in the last step. A machine that is stuck sends the same gradient again.
  */
-export function normLimit(pieces: readonly MemberPiece[], clip: number): number {
-  const norms = pieces.map(({ norm }) => norm).sort((a, b) => a - b)
-  return maxNormRatio * Math.max(clip, norms[(norms.length - 1) >> 1])
+export function judgeNorms(
+  members: readonly { readonly norm: number }[],
+  before: readonly number[],
+  clip: number,
+) {
+  const norms = members.map(({ norm }, i) =>
+    Number.isNaN(norm) || (norm > 0 && norm === before[i]) ? Infinity : norm,
+  )
+  const limit = maxNormRatio * Math.max(clip, norms.toSorted((a, b) => a - b)[(norms.length - 1) >> 1])
+  return {
+    limit,
+    plausible: [...members.keys()].filter((i) => norms[i] <= limit && Number.isFinite(members[i].norm)),
+  }
 }
-
-/** A machine that is stuck sends the same gradient again. It then counts as infinitely long. */
-export const withoutRepeats = (pieces: readonly MemberPiece[], before: readonly number[]): MemberPiece[] =>
-  pieces.map((one, i) => (one.norm > 0 && one.norm === before[i] ? { ...one, norm: Infinity } : one))
 
 /** Whether values with this sum of squares are finite, and could be part of a vector with this norm. */
 const fitsNorm = (squares: number, norm: number): boolean => Math.sqrt(squares) <= rounding * norm
@@ -68,8 +76,8 @@ const decoded = (bytes: Uint8Array, from: number, to: number) =>
 
 interface AverageRequest extends OwnPiece {
   readonly members: readonly MemberPiece[]
-  /** The largest plausible norm. */
-  readonly limit: number
+  /** The places of those whose norms are plausible. */
+  readonly plausible: readonly number[]
   readonly measuresAgreement: boolean
 }
 
@@ -77,7 +85,7 @@ interface AverageRequest extends OwnPiece {
  * Replaces a piece by the members' mean, weighted by the number of predictions, which is what one machine would compute
  * from all the rows. Corrupt pieces are left out.
  */
-export function averagePiece({ members, limit, measuresAgreement, ...piece }: AverageRequest) {
+export function averagePiece({ members, plausible, measuresAgreement, ...piece }: AverageRequest) {
   const own = valuesOf(piece)
   const bytes = new Uint8Array(bf16.encodedBytes(own.length))
   const samples = members.map(
@@ -104,7 +112,6 @@ export function averagePiece({ members, limit, measuresAgreement, ...piece }: Av
     return places.filter((i) => fitsNorm(squares[i], members[i].norm))
   }
   const places = [...members.keys()]
-  const plausible = places.filter((i) => members[i].norm <= limit)
   const sound = average(plausible)
   if (sound.length < plausible.length) average(sound)
   bf16.decode(bytes, own.length, own)

@@ -1,6 +1,7 @@
 // Tries everything that a run asks of an engine, and compares the results with known ones and with the CPU's.
 
 import { packedRow } from '../../../protocol/inner/packed-row.js'
+import { meeting } from '../../../protocol/ports/group.js'
 import type { Adapted } from '../../../protocol/ports/trainer.js'
 import { adapted } from '../../model/adapters/adapted.js'
 import { gpt } from '../../model/gpt.js'
@@ -31,6 +32,7 @@ export interface EngineTrial {
 
 const options = { weightDecay: 0.1, beta1: 0.9, beta2: 0.95, epsilon: 1e-8, clip: 1 }
 const ROWS = 8
+const GROUP_SECONDS = 60
 
 /** Largest distance from the CPU's vector, relative to its length. A GPU may multiply in TF32, with 10 bits. */
 const tolerances = { exact: 5e-3, bf16: 5e-2 }
@@ -76,6 +78,7 @@ export async function tryEngine(
     }
     const tolerance = tolerances[make.rounding === undefined ? 'exact' : 'bf16']
     const expected = await gradient(cpu)
+    const { group } = await make(model, options)
     const trials: Record<string, () => Promise<void>> = {
       // First, as engines keep the memory of their earlier work.
       ...(withAdapters && {
@@ -107,6 +110,7 @@ export async function tryEngine(
       conversations: () => selfCheck(choice.engine, make, 'llama', 'adamw', true),
       'a large gradient': async () => compare(await gradient(make), expected, tolerance),
       'micro-batches': async () => compare(await gradient(make, 3), expected, tolerance),
+      ...(group && { [`a team's group with ${group.backend}`]: () => tryGroup(make, model, tokens) }),
       writing: async () => compare(await logits(make), await logits(cpu), tolerance),
     }
     const checks: EngineTrial['checks'][number][] = []
@@ -130,6 +134,29 @@ export async function tryEngine(
   } finally {
     await make.release?.()
     make.discard?.()
+  }
+}
+
+/** Forms a group of this machine's ranks twice, as a team does after a failure. A step in it has to match one without. */
+async function tryGroup(make: MakeEngine, model: Model, tokens: Int32Array): Promise<void> {
+  const engine = await make(model, options)
+  const session = engine.train(model.initial(1), freshInner(model.layout.size))
+  try {
+    const alone = await session.gradient(tokens)
+    for (let attempt = 0; attempt < 2; attempt++) {
+      const plan = { ranks: [engine.group!.ranks], place: 0, address: '127.0.0.1', seconds: GROUP_SECONDS }
+      const { failure } = await meeting(engine.meet!, plan, () => ({}))
+      if (failure !== null) throw new Error(failure)
+      const sum = await session.share!(tokens, { seconds: GROUP_SECONDS, isLast: false })
+      if ('failure' in sum) throw new Error(sum.failure)
+      const ratios = [sum.members[0].loss / alone.loss, sum.norm / alone.norm]
+      if (!ratios.every((ratio) => Math.abs(ratio - 1) <= tolerances.exact))
+        throw new Error(
+          `its loss and norm are ${ratios.map((one) => one.toPrecision(3)).join(' and ')} times those without`,
+        )
+    }
+  } finally {
+    session.dispose()
   }
 }
 

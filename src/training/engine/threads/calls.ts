@@ -3,6 +3,7 @@
 import type { TokenArray } from '../../../base/tokens.js'
 import type { FilePlace } from '../../../base/vectors.js'
 import type { ReplaySample } from '../../../protocol/inner/packed-row.js'
+import type { GroupTurn } from '../../../protocol/ports/group.js'
 import type {
   BatchProgress,
   BatchRequest,
@@ -42,14 +43,18 @@ export type Returned = Passed | null
 export type InnerOf<Values> = Omit<InnerState, 'm' | 'v'> & Readonly<Record<'m' | 'v', Values>>
 
 /** A round on its way to the thread. A function cannot be passed, so the thread sends a request for each average. */
-type PassedRound = Omit<Round, 'theta' | 'average'> & { readonly theta: Passed; readonly isShared: boolean }
+type PassedRound = Omit<Round, 'theta' | 'average' | 'group'> & {
+  readonly theta: Passed
+  readonly isShared: boolean
+  readonly firstTurn?: GroupTurn | null
+}
 
 export type ReturnedRound = Omit<RoundResult, 'gradient' | 'inner'> & {
   readonly gradient: Returned
   readonly inner: InnerOf<Returned>
 }
 
-export interface TrainingService extends Pick<LocalTrainer, 'initial' | 'calibrate' | 'releaseGpu'> {
+export interface TrainingService extends Pick<LocalTrainer, 'initial' | 'calibrate' | 'releaseGpu' | 'meet'> {
   /** Describes the engine that was opened first. */
   info(): EngineInfo
   train(round: PassedRound, id: number): Promise<ReturnedRound>

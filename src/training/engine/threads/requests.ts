@@ -1,14 +1,17 @@
-// Lets the training thread ask the main thread for what a step needs from outside: a block of a streamed dataset, or
-// the average of a team's gradients.
+// Lets the training thread ask the main thread for what a step needs from outside: a block of a streamed dataset, the
+// average of a team's gradients, or the verdict on the sum that their engines have made.
 
 import { deserializeError, type SerializedError, serializeError } from '../../../base/serialized-error.js'
 import type { TokenArray } from '../../../base/tokens.js'
 import type { Vector } from '../../../base/vectors.js'
+import type { GroupOutcome, JudgeStep } from '../../../protocol/ports/group.js'
 import { type AverageGradient, RoundAborted, type StepGradient } from '../../../protocol/ports/trainer.js'
 
 /** A gradient stays in the training thread, where jobs that the main thread sends replace it with the average. */
 type Question =
-  { readonly shard: number; readonly block: number } | { readonly gradient: Omit<StepGradient, 'values'> }
+  | { readonly shard: number; readonly block: number }
+  | { readonly gradient: Omit<StepGradient, 'values'> }
+  | { readonly outcome: GroupOutcome | null }
 
 export type StepRequest = Question & { readonly id: number }
 
@@ -43,6 +46,8 @@ export class StepRequests {
       this.averaged = undefined
     })
   }
+
+  readonly judge: JudgeStep = (outcome) => this.#ask({ outcome })
 
   hear(answer: StepAnswer): void {
     for (const [id, resolve] of this.#open) if (answer === null || answer.id === id) resolve(answer)

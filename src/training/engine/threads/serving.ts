@@ -56,7 +56,7 @@ const report = (progress: TrainingProgress[keyof TrainingProgress]): void => pos
 
 async function openService(openEngine: OpenEngine): Promise<TrainingService> {
   lowerPriority()
-  const { engine: name, device, devices, folder, threads, inner: options, microBatch } = setup
+  const { engine: name, device, devices, folder, interfaces, threads, inner: options, microBatch } = setup
   const { maxMemory, beside, onlyReads, hasJoined, localPeers, int8, limitsOnlyCpu } = setup
   await loadCustomModel(setup.model)
   const model = trainedModel(setup)
@@ -73,7 +73,7 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
     localPeers,
     int8,
   }
-  const engine = await openEngine({ engine: name, device, devices, folder, threads }, work)
+  const engine = await openEngine({ engine: name, device, devices, folder, interfaces, threads }, work)
   if (setup.model.module !== undefined) await refuseLookahead(engine, model, setup.model.module)
   const replace = (failed: Engine) => {
     return openEngine({ engine: replacementOf(failed.name), device: null, threads }, work)
@@ -100,15 +100,21 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
     initial: () => trainer.initial(),
     calibrate: (theta) => trainer.calibrate(theta),
     prepareReplay: (id, given) => trainer.prepareReplay(report, given, controlOf(id).isCutShort),
-    train: async ({ theta, isShared, ...rest }, id) => {
+    train: async ({ theta, isShared, firstTurn: first, ...rest }, id) => {
       // The result overwrites theta, which nobody needs after the round.
       const into = isHandle(theta) ? undefined : theta
-      const round = { ...rest, theta: opened(theta), ...(isShared && { average: requests.average }) }
+      const round = {
+        ...rest,
+        theta: opened(theta),
+        ...(isShared && { average: requests.average }),
+        ...(first !== undefined && { group: { first, judge: requests.judge } }),
+      }
       const result = await trainer.train(round, controlOf(id), into)
       gradient = result.gradient
       return { ...result, gradient: returned(gradient), inner: inner() }
     },
     restore: ({ m, v, updates }) => trainer.restore({ m: opened(m), v: opened(v), updates }),
+    meet: (request) => trainer.meet(request),
     releaseGpu: () => trainer.releaseGpu(),
     inner: () => ({ inner: inner() }),
     // Returns a copy, because the result's buffer is transferred to the main thread.

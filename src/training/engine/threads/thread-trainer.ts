@@ -8,6 +8,7 @@ import type { TokenArray } from '../../../base/tokens.js'
 import { UserError } from '../../../base/user-error.js'
 import { copyOf, isHandle, type JobThread, type Vector, whileKept } from '../../../base/vectors.js'
 import type { ReplaySample } from '../../../protocol/inner/packed-row.js'
+import type { MeetingReply, MeetingRequest } from '../../../protocol/ports/group.js'
 import {
   type BatchProgress,
   type BatchRequest,
@@ -69,8 +70,8 @@ class ThreadTrainer implements ModelTrainer {
   /** The parameters at the start of the current round, which its result then overwrites. */
   readonly #theta = new SharedMemory()
   #rounds = 0
-  /** That of the round which the thread is taking. */
-  #average: Round['average']
+  /** Those of the round which the thread is taking. */
+  #team: Pick<Round, 'average' | 'group'> = {}
   /** The id of the latest round, until it is answered. */
   #running: number | null = null
   /** Resolves once the thread has answered the latest round and no longer uses its memory. */
@@ -88,7 +89,9 @@ class ThreadTrainer implements ModelTrainer {
         const result =
           'block' in notice
             ? stream!.tokensOf(notice.shard, notice.block)
-            : this.#average!({ ...notice.gradient, values: this.#kept('averaged', null) })
+            : 'outcome' in notice
+              ? this.#team.group!.judge(notice.outcome)
+              : this.#team.average!({ ...notice.gradient, values: this.#kept('averaged', null) })
         return this.#thread.notify(await answerTo(notice, result))
       }
       this.info = notice.info
@@ -119,20 +122,20 @@ class ThreadTrainer implements ModelTrainer {
   }
 
   async train(
-    { theta, average, ...rest }: Round,
+    { theta, average, group, ...rest }: Round,
     onStep: (report: StepProgress) => void,
   ): Promise<RoundResult> {
     if (this.#running !== null && !this.#isAborted(this.#running) && !this.#thread.hasEnded)
       throw new Error('a round is already running: abort it or wait for it')
     const id = ++this.#rounds
-    const round = { ...rest, isShared: average !== undefined }
+    const round = { ...rest, isShared: average !== undefined, firstTurn: group?.first }
     const earlier = this.#over
     const answer = whileKept(theta, () =>
       this.#thread.callInTurn(
         'train',
         async (transfer) => {
           await earlier
-          this.#average = average
+          this.#team = { average, group }
           return [
             { ...round, theta: await (isHandle(theta) ? passed(theta, transfer) : this.#theta.of(theta)) },
             id,
@@ -161,6 +164,10 @@ class ThreadTrainer implements ModelTrainer {
 
   abort(): void {
     if (this.#running !== null && !this.#thread.hasEnded) this.#stop(this.#running)
+  }
+
+  meet(request: MeetingRequest): Promise<MeetingReply> {
+    return this.#thread.callInTurn('meet', async () => [request])
   }
 
   cutShort(): void {

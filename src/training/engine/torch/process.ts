@@ -4,6 +4,7 @@ import pLimit from 'p-limit'
 import * as z from 'zod'
 import { readInto } from '../../../base/node/file-vector.js'
 import type { Vector } from '../../../base/vectors.js'
+import type { GroupBackend } from '../../../protocol/ports/group.js'
 import { RoundAborted } from '../../../protocol/ports/trainer.js'
 import type { TrainerProgram } from '../../external/program.js'
 
@@ -18,6 +19,8 @@ export interface TorchDevice {
   readonly free: number | null
   /** Whether the device is known to multiply faster in bfloat16. */
   readonly hasBf16: boolean
+  /** Of torch.distributed; null if it cannot be in a team's group. */
+  readonly backend: GroupBackend | null
   /** Whether attention does without keeping its scores for the backward pass. */
   readonly fusesAttention: boolean
 }

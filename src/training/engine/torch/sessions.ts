@@ -2,12 +2,14 @@
 
 import { closeSync, constants, openSync, writeSync } from 'node:fs'
 import { readInto, vectorIn } from '../../../base/node/file-vector.js'
+import { sum } from '../../../base/statistics.js'
 import type { FilePlace, WritableHandle } from '../../../base/vectors.js'
 import { countReplayTargets, rowsOfBatch } from '../../../protocol/inner/packed-row.js'
 import type { BatchSettings } from '../../../protocol/inner/round-plan.js'
+import type { GroupOutcome, GroupSum, GroupTurn } from '../../../protocol/ports/group.js'
 import type { InnerState } from '../../../protocol/ports/trainer.js'
 import { bytesUnder } from '../../../protocol/vectors/vector.js'
-import type { FileName, TrainerProgram } from '../../external/program.js'
+import { type FileName, logOf, type TrainerProgram } from '../../external/program.js'
 import type { Architecture } from '../../model/architecture.js'
 import {
   type BaseSession,
@@ -30,6 +32,7 @@ export interface TorchModel {
   readonly microBatch: number
   /** Of the residual stream, which only replay needs. */
   readonly width?: number
+  readonly compiles?: boolean
 }
 
 type Registered = TorchModel & { readonly id: number }
@@ -45,10 +48,12 @@ export async function sessionsOf(
   const { torch } = given
   const model = { ...given, id: ++lastId }
   await torch.ask({ do: 'model', model: model.id, ...description })
-  const { free } = await torch.describe()
+  const { free, backend } = await torch.describe()
+  const { ranks } = torch.program.hello
   return {
     ...(free !== null && { free }),
-    ranks: torch.program.hello.ranks,
+    ranks,
+    ...(backend && { group: { backend, ranks }, meet: (request) => torch.ask({ do: 'meet', ...request }) }),
     train: (theta, inner) => new TorchTraining(model, theta, inner),
     release: () => torch.ask({ do: 'unload' }),
     stateOf: (session) => (session as TorchTraining).state,
@@ -170,6 +175,31 @@ class TorchTraining extends Session implements TrainingSession {
     return norm
   }
 
+  async compile(tokens: Int32Array): Promise<string | null> {
+    if (!this.model.compiles) return null
+    const { failure } = await this.#work<{ failure: string | null }>({ do: 'compile', ...this.batch(tokens) })
+    const log = logOf(this.model.torch.program.launch)
+    return failure && `PyTorch could not compile the step, so it trains more slowly: ${failure}; see ${log}`
+  }
+
+  async share(tokens: Int32Array, turn: GroupTurn, onIdle?: () => void): Promise<GroupOutcome> {
+    const outcome = await this.#work<GroupOutcome>({
+      do: 'share',
+      turn,
+      ...this.batch(tokens),
+      onSent: onIdle,
+    })
+    if ('failure' in outcome) return outcome
+    const members = outcome.members.map((one) => ({ ...one, ...metricsOf(one) }))
+    return { ...outcome, members, norm: metricsOf(outcome).norm }
+  }
+
+  async adopt({ members, norm }: GroupSum, rate: number, adamw?: BatchSettings): Promise<void> {
+    const settings = { ...adamw, rate, update: this.state.updates + 1 }
+    await this.#work({ do: 'adopt', settings, norm, targets: sum(members.map(({ targets }) => targets)) })
+    this.state.updates++
+  }
+
   async pull(anchor: Float32Array, share: number): Promise<void> {
     await this.#work({ do: 'pull', share }, anchor)
   }
@@ -181,7 +211,7 @@ class TorchTraining extends Session implements TrainingSession {
     return { theta, inner: { m, v, updates: this.state.updates } }
   }
 
-  async #work(request: object, vector?: Float32Array): Promise<Partial<StepMetrics>> {
+  async #work<Reply = Partial<StepMetrics>>(request: object, vector?: Float32Array): Promise<Reply> {
     const { theta, m, v } = this.state
     for (const one of [theta, m, v]) await one.toDevice()
     return this.ask(request, vector)

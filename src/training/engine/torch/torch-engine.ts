@@ -1,8 +1,9 @@
 // The engine `torch`: skein's own architectures in its Python trainer, on GPUs or on the CPU.
 
 import { replayUnits } from '../../../protocol/inner/packed-row.js'
+import { isLarge } from '../../../protocol/outer/memory.js'
 import type { TrainerSetup } from '../../../protocol/ports/trainer.js'
-import { requirePython, trainerLaunch } from '../../external/launches.js'
+import { type Devices, requirePython, trainerLaunch } from '../../external/launches.js'
 import { TrainerProgram } from '../../external/program.js'
 import { temporaryFolder } from '../../external/temporary-files.js'
 import { scaleOf, targetsOf } from '../../model/adapters/lora.js'
@@ -23,7 +24,8 @@ import { otherBuilds } from './installation.js'
 import { type TorchDevice, TorchProcess } from './process.js'
 import { sessionsOf } from './sessions.js'
 
-interface TorchChoice extends Pick<TrainerSetup, 'device' | 'devices' | 'threads' | 'folder'> {
+interface TorchChoice extends Pick<TrainerSetup, 'device' | 'threads' | 'folder' | 'interfaces'> {
+  readonly devices?: Devices
   /** Refuses to run on the CPU, where other engines do just as well. */
   readonly gpuOnly: boolean
 }
@@ -49,13 +51,13 @@ export async function openTorch(
   const wanted = wantsBf16(env)
   requirePython('the engine torch needs PyTorch', [], env)
   const { device, devices = device === null ? null : [device], threads, folder = temporaryFolder() } = choice
-  const program = await TrainerProgram.start(trainerLaunch(null, devices, threads, folder, env)).catch(
-    ({ message }: Error) => {
-      if (!message.includes('NoGpuError')) throw new UnusableEngine(broken.start, message, otherBuilds)
-      const why = `found no GPU ${devices}`
-      throw new UnusableEngine(why, `PyTorch ${why}`, 'choose another with --device, or omit it')
-    },
-  )
+  const program = await TrainerProgram.start(
+    trainerLaunch(null, devices, threads, folder, env, choice.interfaces),
+  ).catch(({ message }: Error) => {
+    if (!message.includes('NoGpuError')) throw new UnusableEngine(broken.start, message, otherBuilds)
+    const why = `found no GPU ${devices}`
+    throw new UnusableEngine(why, `PyTorch ${why}`, 'choose another with --device, or omit it')
+  })
   program.unref()
   const make = await enginesIn(program, threads, wanted)
   if (!choice.gpuOnly || !make.isOnCpu) return make
@@ -87,7 +89,13 @@ function makerOf(torch: TorchProcess, device: TorchDevice, threads: number): Mak
   const { ranks } = torch.program.hello
   return async (model, options, microBatch = Number.POSITIVE_INFINITY) => {
     const decoder = decoderOf(model)
-    const own = { torch, architecture: model, microBatch, width: decoder.config.width }
+    const own = {
+      torch,
+      architecture: model,
+      microBatch,
+      width: decoder.config.width,
+      compiles: compiles(model, device),
+    }
     return {
       ...(await sessionsOf(own, describeModel(model, options, device.hasBf16))),
       name: 'torch',
@@ -96,6 +104,16 @@ function makerOf(torch: TorchProcess, device: TorchDevice, threads: number): Mak
       footprints: async () => decoderFootprints(model, decoder, muonPart(model, options), device),
     }
   }
+}
+
+/**
+ * With adapters or conversations, the shapes change from step to step. A processor in float32 spends nearly all its time
+ * on products, and for Apple's GPU, the compiler is a prototype.
+ */
+function compiles({ base, packed, layout }: Model, { free, isGpu, hasBf16 }: TorchDevice): boolean {
+  const { SKEIN_TORCH_COMPILE: given = '' } = process.env
+  const pays = isLarge(layout.size) && (isGpu ? free !== null : hasBf16)
+  return base === undefined && packed === undefined && (given === '' ? pays : given.trim() === '1')
 }
 
 function decoderOf({ decoder, kind }: Model): Decoder {
@@ -118,7 +136,6 @@ export function describeModel(model: Model, options: InnerOptions, bf16 = false)
       recomputes,
       adapters: base && describeAdapters(base, decoder),
       bf16,
-      compiles: process.env.SKEIN_TORCH_COMPILE === '1',
       headTokens: headTokens(vocabulary),
     },
     base: base && { ...describeBase(base), bf16 },

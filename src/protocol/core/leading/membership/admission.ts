@@ -169,7 +169,8 @@ function isBeingRevoked({ state: { lead, replica } }: StepContext, peer: PeerId,
 const namesakeOf = (proposed: LedgerState, from: PeerId, called: string): Member | undefined =>
   presentMembers(proposed).find(({ id, name }) => name === called && id !== from)
 
-const isUnchanged = (member: Member, { name, cluster, role, addresses, home }: Join): boolean =>
+const isUnchanged = (member: Member, { name, cluster, role, addresses, home, owner }: Join): boolean =>
+  member.owner === owner &&
   member.home?.text.revision === home?.revision &&
   member.name === name &&
   member.cluster === cluster &&

@@ -136,9 +136,9 @@ function replicaToDemote(ctx: StepContext, wanted: readonly Member[]): Member | 
 type Applicant = Omit<AdmitEntry, 'kind' | 'peer' | 'replica'>
 
 export function proposeAdmission(ctx: StepContext, peer: PeerId, who: Applicant, replica: boolean): void {
-  const { name, cluster, role, speed, addresses, through, home } = who
+  const { name, cluster, role, speed, addresses, through, home, owner } = who
   const member = { peer, name, cluster, replica, role, speed, addresses, through }
-  propose(ctx, { kind: 'admit', ...member, ...(home && { home }) })
+  propose(ctx, { kind: 'admit', ...member, ...(home && { home }), ...(owner && { owner }) })
 }
 
 /** Whether a member is a responsive plain worker whose role allows it to become a replica. */

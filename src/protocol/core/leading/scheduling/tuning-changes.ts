@@ -14,7 +14,7 @@ export const hasSameWorkers = (a: Tuning, b: Tuning): boolean =>
   sharingIn(a) === sharingIn(b)
 
 const sharingIn = ({ teams = [] }: Tuning): string =>
-  JSON.stringify(teams.map(({ cluster, choice }) => [cluster, choice === 'shared']))
+  JSON.stringify(teams.map(({ cluster, choice, by }) => [cluster, choice === 'shared', by]))
 
 /**
  * Whether two tunings differ enough to replace one with the other. Measurements are noisy, so without these thresholds

@@ -57,7 +57,8 @@ export function reviewSharedRound(ctx: StepContext, team: readonly JudgedPart[])
     return remember({ ...known, dissenters })
   const { isTooSlow, exchangesMs } = judgeSpeed(parts, known, division)
   if (isTooSlow && !setup.run.inner.shareSteps) return pauseFor('slow-network', [], [typicalOf(exchangesMs)])
-  remember({ ...known, dissenters, exchangesMs })
+  const by = stepsIn(parts) > 0 ? (parts[0].part.shared!.backend ?? 'skein') : known.by
+  remember({ ...known, dissenters, exchangesMs, by })
 }
 
 /** Warns if members lacked the memory for averaging, unless that was already the reason for the last break. */

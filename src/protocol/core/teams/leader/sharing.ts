@@ -56,6 +56,9 @@ export interface SharedTeam {
 
 const parametersOf = ({ parameters, realParameters }: PeerSetup): number => realParameters ?? parameters
 
+const mayGroup = (members: readonly Member[]): boolean =>
+  members.every(({ owner }) => owner !== undefined && owner === members[0].owner)
+
 /** The name under which a machine's sharing is decided: that of its cluster, or in a federated run that of its site. */
 export const placeOf = (member: Member, ledger: LedgerState): string =>
   (member.home && findSite(ledger, siteOf(member))?.name) ?? member.cluster
@@ -114,7 +117,8 @@ export function chooseSharing(ctx: StepContext, lead: LeaderState): TeamChoice[]
         : countsVersions && !shareSteps
           ? 'counts-versions'
           : choiceFor(cluster, members, lead, ctx.state)
-    return choice === null ? [] : { cluster, choice }
+    const by = mayGroup(members) ? lead.times.sharing.get(cluster)?.by : 'skein'
+    return choice === null ? [] : { cluster, choice, ...(choice === 'shared' && by && { by }) }
   })
 }
 
@@ -149,9 +153,10 @@ function choiceFor(
   if (division === null) return 'unequal'
   if (setup.run.inner.shareSteps || sharesSteps(cluster, proposed.tuned?.tuning.teams)) return 'shared'
   if (division.speedup(0) < minSpeedupForTrial) return 'unequal'
-  if (division.speedup(leastExchangeMs(parametersOf(setup))) < minSpeedupForTrial) return 'short-steps'
-  // Overheads are then those of the other links, so only a trial tells.
-  if (crossesLinks(proposed, setup.run)) return 'shared'
+  if (division.speedup(leastExchangeMs(parametersOf(setup), mayGroup(members))) < minSpeedupForTrial)
+    return 'short-steps'
+  // Overheads are then those of other links, or of a slower way through them, so only a trial tells.
+  if (crossesLinks(proposed, setup.run) || mayGroup(members)) return 'shared'
   const measured = members.filter(({ id }) => id !== setup.self.id && times.overheadsByWorker.has(id))
   if (measured.length === 0) return null
   // An exchange has more bytes than the transfers of a round.
@@ -165,7 +170,8 @@ function sharedTeam(members: readonly Member[], lead: LeaderState, setup: PeerSe
   const division = divisionOf(members, setup)
   if (division === null) return null
   const { exchangesMs = [] } = lead.times.sharing.get(placeOf(members[0], lead.proposed)) ?? {}
-  const exchangeMs = exchangesMs.length > 0 ? typicalOf(exchangesMs) : leastExchangeMs(parametersOf(setup))
+  const exchangeMs =
+    exchangesMs.length > 0 ? typicalOf(exchangesMs) : leastExchangeMs(parametersOf(setup), mayGroup(members))
   const batches = division.batches.flatMap((batch, i) =>
     batch === null ? [] : [[members[i].id, batch] as const],
   )
@@ -228,7 +234,10 @@ export function planSharedRound(
   if (head.home && steps! * Math.min(...shares) < leastSteps(head.home.text, setup.run)) return undefined
   const waitMs = 2 * team.stepMs + heartbeatMs
   // Members get the model at different times, and a new number of rows has to be compiled.
-  const startMs = 2 * (waitMs + Math.max(...members.map(({ id }) => medianOverheadMs(lead, id))))
+  const modelMs = Math.max(...members.map(({ id }) => medianOverheadMs(lead, id)))
+  // An engine that also validates does that first. A forward pass takes half a step at most.
+  const validationMs = setup.validatesBetweenRounds ? (setup.run.validation.batches * team.stepMs) / 2 : 0
+  const startMs = 2 * (waitMs + modelMs) + validationMs
   const sharingFor = (worker: PeerId) => ({
     team: assignmentId(proposed.index + 1),
     members: members.map(({ id, addresses }) => ({
@@ -237,6 +246,7 @@ export function planSharedRound(
     })),
     startMs,
     waitMs,
+    ...(mayGroup(members) && { mayGroup: true as const }),
   })
   return { ...team, steps, sharingFor }
 }

@@ -4,9 +4,8 @@ Weights are [in, out]. Shapes: B sequences, n tokens, D residual width.
 src/training/engine/torch/footprint.ts counts the tensors that a block keeps for the backward pass.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from copy import copy
-from functools import cache
 
 import torch
 import torch.nn.functional as F
@@ -14,6 +13,7 @@ from torch import Tensor
 from torch.utils.checkpoint import checkpoint
 
 from skein.link import Message
+from skein.trainer import compiling
 from skein.trainer.base import Base
 from skein.trainer.device import upload
 from skein.trainer.language_model import LanguageModel
@@ -76,7 +76,7 @@ class Decoder(LanguageModel):
         for layer in range(self.layers):
             given = f"block.{layer}", x, turns, masks[layer % len(masks)], text
             is_twice = self.recomputes and torch.is_grad_enabled()
-            block = self.compiled_block if self.compiles and torch.is_grad_enabled() else self.block
+            block = self.compiled_block if compiling.is_on and torch.is_grad_enabled() else self.block
             x = checkpoint(block, *given, use_reentrant=False) if is_twice else block(*given)
         return self.norm("norm", x)
 
@@ -84,7 +84,7 @@ class Decoder(LanguageModel):
         """Gives the weights of every block the same names, so that one compiled function serves them all."""
         alike = copy(self)
         alike.p = {key.removeprefix(name): value for key, value in self.p.items() if key.startswith(f"{name}.")}
-        return compiled(Decoder.block)(alike, "", x, turns, masks, None)
+        return compiling.compiled(block_of, x, alike, turns, masks)
 
     def block(self, name: str, x: Tensor, turns: list[Tensor], masks: Masks, text: KeyValueCache | None) -> Tensor:
         x = x + self.attend(f"{name}.attention", x, turns, masks, text)
@@ -158,9 +158,8 @@ class Decoder(LanguageModel):
         return logits, self.base.mean_embedding(logits)
 
 
-@cache
-def compiled(function: Callable[..., Tensor]) -> Callable[..., Tensor]:
-    return torch.compile(function)
+def block_of(x: Tensor, decoder: Decoder, turns: list[Tensor], masks: Masks) -> Tensor:
+    return decoder.block("", x, turns, masks, None)
 
 
 def apply_rope(x: Tensor, cos: Tensor, sin: Tensor) -> Tensor:

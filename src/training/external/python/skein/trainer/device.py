@@ -12,17 +12,13 @@ import torch
 import torch.distributed as dist
 from torch import Tensor
 
-from skein.link import Message, ranks
+from skein.link import Message, rank, ranks
+from skein.trainer.group import backend_for
 
 # Only CUDA's allocator has an exception of its own. Metal, cuBLAS and the CPU raise a RuntimeError.
 OUT_OF_MEMORY = re.compile(r"out of memory|not enough memory|can't allocate memory|ALLOC_FAILED|Invalid buffer size")
 # Vega, and the Radeon RX 5000 and 6000 series. PyTorch would emulate it there.
 AMD_WITHOUT_BF16 = re.compile(r"gfx(90[0-69c]|10)")
-
-
-def is_rank() -> bool:
-    """Whether torchrun has started this process."""
-    return "TORCHELASTIC_RUN_ID" in os.environ
 
 
 def gpu_count() -> int:
@@ -35,11 +31,9 @@ class NoGpuError(RuntimeError):
 
 
 def open_device(needs_gpu: bool) -> torch.device:
-    """Under torchrun, this also joins the group. In PyTorch, `cuda` includes AMD's GPUs."""
-    is_group = is_rank()
-    index = int(os.environ["LOCAL_RANK"]) if is_group else 0
-    if index < gpu_count():
-        device = torch.device("cuda", index)
+    """In PyTorch, `cuda` includes AMD's GPUs."""
+    if rank() < gpu_count():
+        device = torch.device("cuda", rank())
         torch.cuda.set_device(device)
         if sys.platform == "win32":
             # The driver would spill into main memory, which is far slower than a smaller micro-batch.
@@ -50,9 +44,7 @@ def open_device(needs_gpu: bool) -> torch.device:
     else:
         # Metal has no variable that hides its GPU, so the one for CUDA applies to it too.
         is_hidden = os.environ.get("CUDA_VISIBLE_DEVICES") == "-1"
-        device = torch.device("mps" if torch.backends.mps.is_available() and not (is_group or is_hidden) else "cpu")
-    if is_group:
-        dist.init_process_group("nccl" if device.type == "cuda" and dist.is_nccl_available() else "gloo")
+        device = torch.device("mps" if torch.backends.mps.is_available() and ranks() == 1 and not is_hidden else "cpu")
     return device
 
 
@@ -60,8 +52,9 @@ def has_bf16(device: torch.device) -> bool:
     """NVIDIA's GPUs compute in bfloat16 since Ampere, Apple's since macOS 14, and AMD's since CDNA and RDNA 3."""
     if device.type == "mps":
         return torch.backends.mps.is_macos_or_newer(14, 0)
-    if device.type != "cuda":
-        return False
+    if device.type == "cpu":
+        # Other processors would emulate it, more slowly than they compute in float32.
+        return torch.cpu._is_avx512_bf16_supported()
     if torch.version.hip is not None:
         return not AMD_WITHOUT_BF16.match(torch.cuda.get_device_properties(device).gcnArchName)
     return torch.cuda.get_device_capability(device)[0] >= 8
@@ -89,14 +82,16 @@ def describe(device: torch.device) -> Message:
     name, free = "Apple's GPU" if device.type == "mps" else "the CPU", None
     if device.type == "cuda":
         name = torch.cuda.get_device_name(device)
-        free = least(torch.cuda.mem_get_info(device)[0] + torch.cuda.memory_reserved(device), device)
+        free = min(of_all_ranks(torch.cuda.mem_get_info(device)[0] + torch.cuda.memory_reserved(device)))
     return {
         "torch": torch.__version__,
         "name": name,
         "isGpu": device.type != "cpu",
         "gpus": gpu_count(),
         "free": free,
-        "hasBf16": bool(least(int(has_bf16(device)), device)),
+        "hasBf16": all(of_all_ranks(has_bf16(device))),
+        # Older releases cannot list the entries of a store.
+        "backend": backend_for(device) if dist.is_available() and hasattr(dist.Store, "list_keys") else None,
         "fusesAttention": is_nvidia or device.type == "cpu",
     }
 
@@ -115,22 +110,16 @@ def release(device: torch.device) -> None:
         getattr(torch, device.type).empty_cache()
 
 
-def summed(value: Tensor) -> Tensor:
+def of_all_ranks[Value](value: Value) -> list[Value]:
+    """These pass through the processor, so they do not wait for a GPU."""
+    values = [value] * ranks()
     if ranks() > 1:
-        dist.all_reduce(value)
-    return value
-
-
-def least(value: int, device: torch.device) -> int:
-    if ranks() == 1:
-        return value
-    values = torch.tensor(value, device=device)
-    dist.all_reduce(values, dist.ReduceOp.MIN)
-    return int(values)
+        dist.all_gather_object(values, value)
+    return values
 
 
 @contextmanager
-def together(device: torch.device) -> Iterator[None]:
+def together() -> Iterator[None]:
     """Waits for all ranks. If one has run out of memory, all raise MemoryError, so that none waits for it later."""
     fits = True
     try:
@@ -140,5 +129,5 @@ def together(device: torch.device) -> Iterator[None]:
             raise
         print(error, file=sys.stderr)
         fits = False
-    if not least(int(fits), device):
+    if not all(of_all_ranks(fits)):
         raise MemoryError("out of memory")

@@ -2,7 +2,7 @@
 
 import math
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 
 import torch
@@ -11,6 +11,7 @@ from torch import Tensor
 
 from skein.link import Message
 from skein.trainer.base import Base
+from skein.trainer.compiling import compiled
 from skein.trainer.device import upload
 from skein.trainer.model import Parameters, concatenated, inputs_of, summed_loss
 from skein.trainer.packing import PackedBatch
@@ -61,9 +62,6 @@ class LanguageModel(ABC):
         self.context, self.head_tokens = sizes["context"], sizes["headTokens"]
         # Norms and the residual stream stay in float32.
         self.dtype = torch.bfloat16 if sizes.get("bf16") else torch.float32
-        # With adapters or conversations, the shapes change from step to step, and each would be compiled anew.
-        self.compiles = bool(sizes.get("compiles")) and base is None and sizes["slots"] is None
-        self.loss_of: Callable[[Tensor, Tensor], Tensor] = torch.compile(summed_loss) if self.compiles else summed_loss
 
     @abstractmethod
     def read(self, tokens: Tensor) -> Tensor:
@@ -117,7 +115,7 @@ class LanguageModel(ABC):
             head = NarrowHead(self.head, self.dtype) if self.base is None and self.dtype != torch.float32 else None
             for block, wanted in self.blocks(part):
                 block.requires_grad_()
-                loss = self.loss_of(head.logits(block) if head else self.logits(block), wanted)
+                loss = compiled(summed_loss, head.logits(block) if head else self.logits(block), wanted)
                 (loss * weight).backward()
                 if head:
                     head.pass_on_gradient()

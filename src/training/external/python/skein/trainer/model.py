@@ -9,6 +9,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from skein.link import Message, rank, ranks
+from skein.trainer.group import Group
 from skein.trainer.packing import PackedRow
 
 Parameters = dict[str, Tensor]
@@ -32,12 +33,18 @@ class Model:
     """Its parameters are one flat vector, in which `layout` gives the position of each tensor."""
 
     device: torch.device
+    group: Group | None
+    """The ranks of this machine, if it has several."""
     network: Callable[[Parameters], Network]
     sizes: Message
     layout: list[Message]
     options: Message
     muon: Message | None
     """The range of the flat vector that Muon updates, and the tensors in it."""
+
+    @property
+    def dtype(self) -> torch.dtype:
+        return torch.bfloat16 if self.sizes.get("bf16") else torch.float32
 
     def zeros(self) -> Tensor:
         return torch.zeros(sum(tensor["size"] for tensor in self.layout), device=self.device)

@@ -21,7 +21,7 @@ def orthogonalized(x: Tensor, dtype: torch.dtype = torch.float32) -> Tensor:
     for _ in range(5):
         gram = x @ x.mT
         x = torch.baddbmm(x, torch.baddbmm(gram, gram, gram, beta=-4.775, alpha=2.0315), x, beta=3.4445)
-    return x.float()
+    return x
 
 
 def whitened(momentum: Tensor, sketch: Tensor) -> tuple[Tensor, Tensor]:

@@ -1,35 +1,40 @@
 """Answers the requests of src/training/engine/torch/, each by the method of its name.
 
 SKEIN_SETTINGS is JSON that says whether the trainer `needsGpu`, and may name a `pretrained` model of transformers.
-If it has arguments for `torchrun`, a machine with several GPUs starts a rank on each.
+It also has the number of `ranks`, which is null for one on each GPU, and a private `folder` in which they meet.
 """
 
 import json
 import math
 import os
+import sys
+import tempfile
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
 import torch
+import torch.distributed as dist
 import torch.nn.functional as F
 from torch import Tensor
 
-from skein.link import Link, Message, rank
+from skein.link import Link, Message, rank, ranks
 from skein.trainer.base import Base
+from skein.trainer.compiling import compile_in
 from skein.trainer.decoder import Decoder
 from skein.trainer.device import (
     describe,
     gpu_count,
-    is_rank,
+    of_all_ranks,
     open_device,
     peak_bytes,
     product_speed,
     release,
-    summed,
     together,
 )
+from skein.trainer.group import PATIENCE_SECONDS, Group
+from skein.trainer.meeting import Meeting
 from skein.trainer.model import Model, Network, Parameters
 from skein.trainer.training import Training
 from skein.vector_file import read, subtract, write
@@ -46,8 +51,9 @@ class Inference:
 
 
 class Server:
-    def __init__(self, device: torch.device, pretrained: Message | None) -> None:
-        self.device = device
+    def __init__(self, device: torch.device, pretrained: Message | None, group: Group | None = None) -> None:
+        self.device, self.group = device, group
+        self.team: Meeting | None = None
         self.models: dict[int, Model] = {}
         self.sessions: dict[int, Any] = {}
         self.base: tuple[Message, Base] | None = None
@@ -85,7 +91,7 @@ class Server:
 
     def model(self, model: int, sizes: Message, base: Message | None = None, **rest: Any) -> None:
         network = self.causal_lm if self.pretrained else partial(self._decoder, sizes, base)
-        self.models[model] = Model(self.device, network, sizes, **rest)
+        self.models[model] = Model(self.device, self.group, network, sizes, **rest)
 
     def train(self, session: int, model: int) -> None:
         self.sessions[session] = Training(self.models[model])
@@ -119,11 +125,21 @@ class Server:
     def subtract(self, session: int, vector: str, file: str) -> None:
         subtract(file, [getattr(self.sessions[session], vector)])
 
-    def step(self, session: int, attachment: bytearray, rows: int, micro_batch_size: int, settings: Message) -> Any:
-        return self.sessions[session].step(rows_of(attachment, rows), micro_batch_size, settings)
+    def compile(self, session: int, attachment: bytearray, rows: int, micro_batch_size: int) -> Message:
+        network, part = self.sessions[session].network, rows_of(attachment, rows)[:micro_batch_size]
+        with torch.enable_grad():
+            return {"failure": compile_in(partial(network.backward, part, 1))}
 
-    def gradient(self, session: int, attachment: bytearray, rows: int, micro_batch_size: int) -> Any:
-        return self.sessions[session].differentiate(rows_of(attachment, rows), micro_batch_size)
+    def step(self, session: int, settings: Message, **batch: Any) -> Message:
+        """If loss or gradient is not finite, nothing changes."""
+        metrics = self.gradient(session, **batch)
+        if all(map(math.isfinite, metrics.values())):
+            self.sessions[session].update(metrics["norm"], settings)
+        return metrics
+
+    def gradient(self, session: int, attachment: bytearray, rows: int, micro_batch_size: int) -> Message:
+        metrics: Message = self.sessions[session].differentiate(rows_of(attachment, rows), micro_batch_size)
+        return metrics
 
     def update(self, session: int, settings: Message, file: str) -> Message:
         own = self.sessions[session]
@@ -132,6 +148,24 @@ class Server:
         if math.isfinite(norm):
             own.update(norm, settings)
         return {"norm": norm}
+
+    def meet(self, entries: dict[str, str], plan: Message | None = None) -> Message:
+        """A plan begins a new group, in place of the last."""
+        if plan is not None:
+            if self.team is not None:
+                self.team.group.close("a new one replaces it")
+            self.team = Meeting(self.device, **plan)
+        assert self.team is not None
+        return self.team.relay(entries)
+
+    def share(self, session: int, attachment: bytearray, rows: int, micro_batch_size: int, turn: Message) -> Any:
+        if self.team is None:
+            return {"failure": "the trainer has restarted"}
+        return self.sessions[session].share(rows_of(attachment, rows), micro_batch_size, self.team, turn)
+
+    def adopt(self, session: int, settings: Message, norm: float, targets: int) -> None:
+        """Updates with the mean of the gradients that `share` has added up."""
+        self.sessions[session].update(norm, settings, 1 / max(1, targets))
 
     def pull(self, session: int, share: float, file: str) -> None:
         own = self.sessions[session]
@@ -142,7 +176,7 @@ class Server:
         own, batch = self.sessions[session], rows_of(attachment, rows)
         row_of_target = own.model.is_target(batch).nonzero()[:, 0]
         own_targets = torch.isin(row_of_target, torch.arange(rows)[own.model.share(batch)]).nonzero().flatten()
-        with together(self.device):
+        with together():
             total = torch.zeros((), device=self.device)
             likeliest, places = torch.zeros_like(row_of_target, device=self.device), own_targets.to(self.device)
             for part in own.model.micro_batches(batch, micro_batch_size):
@@ -150,7 +184,8 @@ class Server:
                 total += loss
                 likeliest[places[: len(found)]] = found
                 places = places[len(found) :]
-        return {"loss": summed(total).item() / max(1, len(likeliest)), "likeliest": summed(likeliest).cpu().tolist()}
+        total, likeliest = (torch.stack(of_all_ranks(one.cpu())).sum(0) for one in (total, likeliest))
+        return {"loss": total.item() / max(1, len(likeliest)), "likeliest": likeliest.tolist()}
 
     def logits(self, session: int, tokens: list[int], file: str) -> None:
         if rank() == 0:
@@ -173,27 +208,44 @@ class Server:
 def answer(server: Server, request: Message) -> Message:
     """The process survives running out of memory, so that the peer can try a smaller micro-batch."""
     with suppress(MemoryError):
-        with together(server.device), torch.no_grad():
+        with together(), torch.no_grad():
             reply = getattr(server, request.pop("do"))(**request) or {}
         # JSON has only finite numbers.
-        return {key: None if isinstance(one, float) and not math.isfinite(one) else one for key, one in reply.items()}
+        finite: Message = json.loads(json.dumps(reply), parse_constant=lambda _: None)
+        return finite
     release(server.device)
     return {"outOfMemory": True}
 
 
-def main() -> None:
-    settings = json.loads(os.environ["SKEIN_SETTINGS"])
-    if "torchrun" in settings and not is_rank() and gpu_count() > 1:
-        from torch.distributed import run
-
-        # These were meant for a single process. torchrun gives each rank one thread.
-        del os.environ["OMP_NUM_THREADS"], os.environ["MKL_NUM_THREADS"]
-        run.main(settings["torchrun"])
-        return
-    server = Server(open_device(settings["needsGpu"]), settings.get("pretrained"))
+def serve(index: int, count: int, settings: Message, meeting_file: str | None) -> None:
+    """The ranks of a machine meet in a file and talk over loopback, so that nobody else reaches them."""
+    store = meeting_file and dist.FileStore(meeting_file, count)
+    if store:
+        if sys.platform == "linux":
+            os.environ["GLOO_SOCKET_IFNAME"] = "lo"
+        dist.init_process_group("gloo", store=store, rank=index, world_size=count)
+        torch.set_num_threads(max(1, torch.get_num_threads() // count))
+    device = open_device(settings["needsGpu"])
+    group = Group(device, rank(), ranks()) if store else None
+    if store and group:
+        group.connect(dist.PrefixStore("gradients", store), "127.0.0.1", PATIENCE_SECONDS)
+        if group.failure:
+            raise RuntimeError(f"the GPUs could not connect: {group.failure}")
+    server = Server(device, settings.get("pretrained"), group)
     link = Link(
         {"tensors": server.pretrained.tensors if server.pretrained else [], "device": server.describe()["name"]}
     )
     with suppress(ConnectionError):
         while True:
             link.send(answer(server, link.receive()))
+    # A group that hangs must not keep the process alive.
+    os._exit(0)
+
+
+def main() -> None:
+    settings = json.loads(os.environ["SKEIN_SETTINGS"])
+    count = settings["ranks"] or gpu_count()
+    if count <= 1:
+        return serve(0, 1, settings, None)
+    meeting_file = os.path.join(tempfile.mkdtemp(dir=settings["folder"]), "ranks")
+    torch.multiprocessing.spawn(serve, (count, settings, meeting_file), count)
