@@ -14,7 +14,13 @@ import { withFolder } from '../store/folders.js'
 const processorMs = () => sum(cpus().map(({ times }) => times.user + times.nice + times.sys + times.irq))
 
 /** @param checkout has been built */
-async function train(checkout: string, width: number, layers: number, settings: object) {
+export async function train(
+  checkout: string,
+  width: number,
+  layers: number,
+  settings: object,
+  engine = 'auto',
+) {
   const run = {
     model: {
       kind: 'llama',
@@ -36,7 +42,16 @@ async function train(checkout: string, width: number, layers: number, settings: 
       join(cwd, 'two.json'),
       JSON.stringify({ name: 'two', run, clusters: [{ name: 'lab' }], peers }),
     )
-    const command = [join(checkout, 'dist/bin/main.js'), 'up', 'two.json', '--out', 'run', '--json']
+    const command = [
+      join(checkout, 'dist/bin/main.js'),
+      'up',
+      'two.json',
+      '--out',
+      'run',
+      '--json',
+      '--engine',
+      engine,
+    ]
     const { stdout } = spawn(process.execPath, command, { cwd, stdio: ['ignore', 'pipe', 'inherit'] })
     for await (const line of createInterface(stdout)) {
       const record: RunRecord = JSON.parse(line)
@@ -66,11 +81,18 @@ export async function stepNs(
   width: number,
   layers: number,
   shareSteps: boolean,
+  engine?: string,
 ): Promise<number> {
-  const { records, parameters } = await train(checkout, width, layers, {
-    ...{ recipe: 'auto', localSteps: 20, stop: { minutes: 0.25 + (width * layers) / 5_000 } },
-    inner: { batch: 2, method: 'adamw', overlap: false, shareSteps },
-  })
+  const { records, parameters } = await train(
+    checkout,
+    width,
+    layers,
+    {
+      ...{ recipe: 'auto', localSteps: 20, stop: { minutes: 0.25 + (width * layers) / 5_000 } },
+      inner: { batch: 2, method: 'adamw', overlap: false, shareSteps },
+    },
+    engine,
+  )
   const ofTeams = recordsOf(records, 'applied').flatMap((one) => (one.parts ? [one, ...one.parts] : []))
   const steps = recordsOf(records, 'step-loss').filter(
     ({ peer, assignment }) =>

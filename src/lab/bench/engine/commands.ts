@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url'
 import { packageRoot } from '../../../base/node/package-root.js'
 import { showOnlyGpu } from '../../../training/engine/gpus.js'
 import type { Provider } from '../../../training/engine/onnx/runtime.js'
+import { keepingMemory } from '../../../training/external/launches.js'
 import type { Command } from './contestant.js'
 import type { Size } from './sizes.js'
 
@@ -60,7 +61,7 @@ export function torchCommand(
   const given = [`--threads=${threads}`, `--device=${onGpu ? 'cuda' : 'cpu'}`]
   return {
     ...pythonCommand(python, [script, ...modelArguments(size), ...given]),
-    environment: onGpu ? visibleDevice(device) : {},
+    environment: { ...keepingMemory(), ...(onGpu && visibleDevice(device)) },
     remedy: 'run `skein install torch`, use --python to name a Python that has PyTorch, or omit --against',
   }
 }

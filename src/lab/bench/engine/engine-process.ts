@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { UserError } from '../../../base/user-error.js'
 import { innerSchema } from '../../../protocol/swarmfile/inner-schema.js'
+import { syntheticTokens } from '../../../training/engine/checks/self-check.js'
 import { type Engine, isFiniteStep, type TrainingSession } from '../../../training/engine/engine.js'
 import { openEngine } from '../../../training/engine/open-engine.js'
 import type { Model } from '../../../training/model/model.js'
@@ -23,6 +24,9 @@ await serve(async () => {
       steps: async ({ count }) => {
         if (session === null) {
           session = newSession(engine, model)
+          const warning = await session.compile?.(syntheticTokens(model, batch))
+          if (warning)
+            throw new UserError('engine', warning, 'set SKEIN_TORCH_COMPILE=0 to measure it without')
           // The session has its own copies, so the originals must not count as memory of the engine.
           globalThis.gc?.()
         }

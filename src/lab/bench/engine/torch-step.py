@@ -1,7 +1,8 @@
 """A training step of skein's GPT or Llama in PyTorch, for comparison in `skein bench engine --against torch`.
 
 The models are the same as in src/training/model/gpt.ts and llama.ts, parameter for parameter. The step is the fastest plain
-PyTorch we know: fused attention, fused AdamW, float32 throughout. Needs only torch.
+PyTorch we know: compiled as a whole, with fused attention and fused AdamW, and in bfloat16 on hardware that has it.
+TORCH_COMPILE_DISABLE=1 does without a compiler. With torchrun's variables, it is a rank of DistributedDataParallel.
 
 Requests and answers are lines of JSON. The program starts with
   {"ready": true, "torch": "2.6.0", "device": "AMD EPYC", "blas": "OpenBLAS", "parameters": 5904384}
@@ -11,10 +12,7 @@ and answers each line of its input, until the input ends:
   {"run": "memory"}               -> {"peakBytes": 1203765248}      of the process, or allocated on the GPU
 After an error, it prints a line {"error": "..."} and exits with code 1.
 
-PyTorch's speed on a CPU depends on the environment, which this program does not change. Two things slow it down
-most. By default, glibc returns large buffers to the system at every step; MALLOC_MMAP_MAX_=0 and
-MALLOC_TRIM_THRESHOLD_=17179869184 prevent that. And MKL does not use its AVX-512 kernels on AMD processors, which
-shows in the sgemm figure.
+MKL does not use its AVX-512 kernels on AMD processors, which shows in the sgemm figure.
 """
 
 from __future__ import annotations
@@ -66,7 +64,6 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--key-heads", type=int, help="of a Llama")
     parser.add_argument("--hidden", type=int, help="hidden units of an MLP; makes the model a Llama")
     parser.add_argument("--device", choices=("cpu", "cuda"), default="cpu")
-    parser.add_argument("--tf32", action="store_true", help="let the GPU multiply in TensorFloat-32")
     return parser.parse_args()
 
 
@@ -183,27 +180,28 @@ class Decoder(nn.Module):
 
 
 def adamw(model: nn.Module) -> torch.optim.AdamW:
-    """Decays only matrices. Uses the fused kernel if this torch has one for the device."""
+    """Decays only matrices."""
     parameters = list(model.parameters())
     groups = [
         {"params": [p for p in parameters if p.dim() == 2], "weight_decay": WEIGHT_DECAY},
         {"params": [p for p in parameters if p.dim() < 2], "weight_decay": 0.0},
     ]
-    chosen: dict[str, Any] = {"lr": LEARNING_RATE, "betas": BETAS, "eps": EPSILON}
-    try:
-        return torch.optim.AdamW(groups, fused=True, **chosen)
-    except RuntimeError:
-        return torch.optim.AdamW(groups, foreach=True, **chosen)
+    return torch.optim.AdamW(groups, LEARNING_RATE, BETAS, EPSILON, fused=True)
 
 
 class Bench:
     def __init__(self) -> None:
         torch.set_num_threads(options.threads)
-        torch.set_float32_matmul_precision("high" if options.tf32 else "highest")
         self.device = torch.device(options.device)
         with torch.device(self.device):
             self.model = Decoder(options)
         self.optimiser = adamw(self.model)
+        is_cuda = self.device.type == "cuda"
+        self.has_bf16 = torch.cuda.is_bf16_supported(False) if is_cuda else torch.cpu._is_avx512_bf16_supported()
+        if is_rank := "WORLD_SIZE" in os.environ:
+            torch.distributed.init_process_group("nccl" if is_cuda else "gloo")
+        parallel = functools.partial(nn.parallel.DistributedDataParallel, gradient_as_bucket_view=True)
+        self.loss = torch.compile(parallel(self.model) if is_rank else self.model)
 
     def ready(self) -> dict[str, Any]:
         return {
@@ -223,7 +221,8 @@ class Bench:
 
     def step(self, tokens: Tensor) -> None:
         self.optimiser.zero_grad(set_to_none=True)
-        loss = self.model(tokens[:, :-1], tokens[:, 1:])
+        with torch.autocast(self.device.type, torch.bfloat16, self.has_bf16):
+            loss = self.loss(tokens[:, :-1], tokens[:, 1:])
         loss.backward()
         # By default, this uses foreach kernels wherever they are available.
         nn.utils.clip_grad_norm_(self.model.parameters(), CLIP)
