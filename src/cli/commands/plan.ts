@@ -113,7 +113,7 @@ function planLines(
   const rounds = `H = ${own.localSteps}${isOfRecipe ? ' (chosen by its recipe)' : ''}`
   return [
     `${file.name}: ${several(file.peers.length, 'peer')}, ${count(own.tokens)} tokens`,
-    ...[...factsOf(own), ...needsFacts(needs), ...speedupFacts(speedups)].map(
+    ...[...factsOf(own), ...needsFacts(needs, own), ...speedupFacts(speedups)].map(
       ([label, value]) => `  ${label.padEnd(18)}${value}`,
     ),
     '',
@@ -129,9 +129,18 @@ function planLines(
 }
 
 const bestLines = (best: Choice, file: SwarmFile, isOfRecipe: boolean): readonly string[] => [
-  `best: ${settingsOf(best, file, isOfRecipe).join(' ')}`,
-  ...(isOfRecipe ? ['leave H to the recipe, which also weighs what longer rounds cost in loss'] : []),
-  ...(best.isBusy ? [] : [idleNote(best)]),
+  ...(best.isOwn
+    ? ["best: the file's own settings; no others are faster without longer rounds"]
+    : [
+        `best: ${settingsOf(best, file, isOfRecipe).join(' ')}`,
+        ...(best.isBusy
+          ? [
+              "it has the shortest rounds that keep the devices busy, and is no slower than the file's own settings",
+            ]
+          : []),
+        ...(isOfRecipe ? ['leave H to the recipe, which also weighs what longer rounds cost in loss'] : []),
+      ]),
+  ...(best.isBusy || best.isOwn ? [] : [idleNote(best)]),
 ]
 
 function tooSlowLines({ lines }: Requirements, { localSteps }: Forecast): readonly string[] {
@@ -152,6 +161,7 @@ const idleNote = ({ isEnough }: Choice): string =>
 
 const factsOf = (own: Forecast): readonly (readonly [string, string])[] => [
   ['time', duration(1000 * own.seconds)],
+  ['speed', `${count(own.tokens / own.seconds)} tokens/s in all`],
   ['round', `${own.roundSeconds.toFixed(1)} s, ${own.meanSteps.toFixed(1)} steps`],
   ...sharingTexts(own.teams).map((text) => ['steps', text] as const),
   ['utilisation', percent(own.utilisation)],
@@ -165,7 +175,10 @@ const speedupFacts = (speedups: RunPlan['speedups']): readonly (readonly [string
     `${duration(1000 * seconds)}, ${speedup.toFixed(1)} times as fast as one, if all are like the first peer`,
   ])
 
-function needsFacts({ memory, lines }: Requirements): readonly (readonly [string, string])[] {
+function needsFacts(
+  { memory, lines }: Requirements,
+  { localSteps }: Forecast,
+): readonly (readonly [string, string])[] {
   const rate = (needed: number | null) => (needed === null ? 'an infinite rate' : `${bytes(needed)}/s`)
   return [
     [
@@ -174,7 +187,7 @@ function needsFacts({ memory, lines }: Requirements): readonly (readonly [string
     ],
     [
       `${percent(lines.utilisation)} busy`,
-      `needs ${rate(lines.leader)} at the leader, or ${rate(lines.ring)} per link in a ring of ${lines.between}`,
+      `needs ${rate(lines.leader)} at the leader, or ${rate(lines.ring)} per link in a ring of ${lines.between}, if devices wait for fp32 updates every ${localSteps} steps`,
     ],
   ]
 }
@@ -192,8 +205,14 @@ const figure = (title: string, spare: number, text: (forecast: Forecast) => stri
 
 const columnsOf: readonly Column<Choice>[] = [
   { title: 'layout', align: 'left', spare: 0, text: ({ layout }) => layout },
-  { title: 'codec', align: 'left', spare: 0, text: ({ codec }) => codec },
-  number('H', 0, ({ localSteps, isEnough, isTogether }) => {
+  {
+    title: 'codec',
+    align: 'left',
+    spare: 0,
+    text: ({ codec, isOwn }) => (isOwn ? `${codec} (file)` : codec),
+  },
+  number('H', 0, ({ localSteps, isEnough, isTogether, isOwn }) => {
+    if (isOwn) return String(localSteps)
     if (!isTogether) return 'none'
     return isEnough ? String(localSteps) : `over ${localSteps}`
   }),

@@ -90,7 +90,10 @@ export async function forecast(
   const record = (one: EventRecord) => {
     records.push(one)
     if (one.type === 'tuned' && !isOver)
-      tuned = { localSteps: one.localSteps, ...(one.teams && { teams: one.teams }) }
+      tuned = {
+        localSteps: one.localSteps,
+        ...(one.teams && { teams: one.teams.map(({ by: _, ...team }) => team) }),
+      }
     // A single cluster that shares its steps makes one version in a round, instead of one for each machine.
     const perVersion = one.type === 'applied' && layoutIn(file) === 'flat' ? 1 + (one.parts?.length ?? 0) : 1
     if (

@@ -1,20 +1,19 @@
 // Finds the length of rounds, codec and layout that keep given devices busy on given links. For each codec
 // and layout it looks for the shortest sufficient rounds.
 
-import type { GivenCodecName } from '../../base/codec-names.js'
 import { recipeChooses } from '../../protocol/recipe/choices.js'
 import { isSet } from '../../protocol/swarmfile/combinations.js'
 import { secondsPerStep } from '../../protocol/swarmfile/devices.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { architectureOf, type DataShape } from '../../training/model/kinds.js'
 import { type Forecast, forecast, type PlannedData } from './forecast.js'
-import { type Layout, layoutsOf } from './layouts.js'
+import { type Layout, layoutIn, layoutsOf } from './layouts.js'
 import { busy, codecs, type Memory, memoryOf, minimumRate } from './requirements.js'
 import { maximum } from './statistics.js'
 
 interface Variant {
   readonly layout: Layout
-  readonly codec: GivenCodecName
+  readonly codec: SwarmFile['run']['compression']['codec']
 }
 
 export interface Choice extends Variant {
@@ -30,6 +29,8 @@ export interface Choice extends Variant {
    * busy, but each trains alone.
    */
   readonly isTogether: boolean
+  /** Set for the settings of the file. */
+  readonly isOwn?: true
   /** For the same number of tokens as the run in the file. */
   readonly forecast: Forecast
 }
@@ -38,10 +39,11 @@ export interface RunPlan {
   /** The forecast for the file as it is. */
   readonly own: Forecast
   readonly needs: Requirements
+  /** The file's own settings come last. */
   readonly choices: readonly Choice[]
   /**
-   * Prefers the shortest rounds, then the most precise codec, then no aggregation; null if devices train
-   * together with none of them.
+   * Prefers the shortest rounds, then the most precise codec, then no aggregation. It is never slower than the
+   * file's own settings, unless devices do not train together with those; null if they do with none.
    */
   readonly best: Choice | null
   /** With several machines like the first peer, against one. Empty unless the run counts epochs. */
@@ -91,15 +93,26 @@ export async function planRun(
   }
   const choices: Choice[] = []
   for (const layout of layouts) choices.push(...(await choicesOf(layout, find)))
-  const together = choices.filter(({ isTogether }) => isTogether)
+  const variant = { layout: layoutIn(file), codec: file.run.compression.codec }
+  const kept = { ...choiceOf(variant, own.localSteps, own), isOwn: true as const }
+  const limit = kept.isTogether ? own.seconds : Number.POSITIVE_INFINITY
+  const usable = [kept, ...choices].filter(
+    ({ isTogether, forecast }) => isTogether && forecast.seconds <= limit,
+  )
+  let best = usable.sort(better).at(0) ?? null
+  // The advice leaves the rounds to a recipe, which may choose others than those in the table.
+  if (best !== null && !best.isOwn && recipeChooses(file.run, 'localSteps')) {
+    const advised = forTokens(await forecastLater(withVariant(file, best)), own.tokens)
+    if (minimumGain * advised.seconds > limit) best = kept
+  }
   const speedups =
     data.figures && file.run.stop.epochs !== undefined ? await speedupsOf(file, forecastLater) : []
-  return { own, needs, choices, best: together.sort(better).at(0) ?? null, speedups }
+  return { own, needs, choices: [...choices, kept], best, speedups }
 }
 
 async function speedupsOf(file: SwarmFile, forecastOf: (file: SwarmFile) => Promise<Forecast>) {
   const [first] = file.peers
-  const { overheads, gpu, jitter } = file.devices
+  const { overheads, gpus, gpu = gpus !== undefined, jitter } = file.devices
   const devices = { overheads, gpu, jitter, changes: [], secondsPerStep: [secondsPerStep(file, first)] }
   const times: { machines: number; seconds: number }[] = []
   for (const machines of [1, 2, 4, 8]) {
@@ -167,11 +180,8 @@ async function shortestRounds(
   let shorter: Choice | null = null
   for (let localSteps = shortest; localSteps <= longest;) {
     const rate = await rateOf(localSteps)
-    const isBusy = rate.utilisation >= busy
-    const isTogether = rate.exchange !== null && rate.exchange <= 1
-    const isEnough = isBusy && isTogether
-    const choice = { ...variant, localSteps, isEnough, isBusy, isTogether, forecast: forTokens(rate, tokens) }
-    if (isEnough) return choice
+    const choice = choiceOf(variant, localSteps, forTokens(rate, tokens))
+    if (choice.isEnough) return choice
     if (shorter?.isTogether === true && rate.utilisation < minimumGain * shorter.forecast.utilisation)
       return { ...shorter, isEnough: true }
     shorter = choice
@@ -181,14 +191,26 @@ async function shortestRounds(
   return shorter as Choice
 }
 
-function changed(file: SwarmFile, { layout, codec }: Variant, localSteps: number): SwarmFile {
-  const { run } = file
-  const outer = { ...run.outer, aggregate: layout === 'aggregated' }
-  const compression = { ...run.compression, codec }
+function choiceOf(variant: Variant, localSteps: number, forecast: Forecast): Choice {
+  const isBusy = forecast.utilisation >= busy
+  const isTogether = forecast.exchange !== null && forecast.exchange <= 1
+  return { ...variant, localSteps, isEnough: isBusy && isTogether, isBusy, isTogether, forecast }
+}
+
+function withVariant({ run, ...file }: SwarmFile, { layout, codec }: Variant): SwarmFile {
+  const aggregate = layoutsOf({ ...file, run }).length > 1 ? layout === 'aggregated' : run.outer.aggregate
+  return {
+    ...file,
+    run: { ...run, outer: { ...run.outer, aggregate }, compression: { ...run.compression, codec } },
+  }
+}
+
+function changed(file: SwarmFile, variant: Variant, localSteps: number): SwarmFile {
+  const { run } = withVariant(file, variant)
   // Otherwise a recipe would choose another length.
   const given = recipeChooses(run, 'localSteps') && { given: [...(run.given ?? []), 'localSteps' as const] }
   // The limits of the run do not matter here.
-  return { ...file, run: { ...run, localSteps, compression, outer, stop: {}, ...given } }
+  return { ...file, run: { ...run, localSteps, stop: {}, ...given } }
 }
 
 function forTokens(rate: Forecast, tokens: number): Forecast {
@@ -209,6 +231,7 @@ function forTokens(rate: Forecast, tokens: number): Forecast {
 const better = (a: Choice, b: Choice): number =>
   Number(b.isBusy) - Number(a.isBusy) ||
   (a.isBusy ? a.localSteps - b.localSteps : a.forecast.seconds - b.forecast.seconds) ||
+  Number(b.isOwn === true) - Number(a.isOwn === true) ||
   codecs.indexOf(a.codec as (typeof codecs)[number]) - codecs.indexOf(b.codec as (typeof codecs)[number]) ||
   Number(a.layout !== 'flat') - Number(b.layout !== 'flat')
 

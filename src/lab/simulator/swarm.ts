@@ -266,6 +266,7 @@ export class SimulatedSwarm {
         role,
         addresses: [],
         siteDataset: siteData?.text,
+        ...(peer.device.gpu && { owner: 'nccl' }),
         through,
       },
       run,

@@ -2,16 +2,20 @@
 
 import { normal, stream } from '../../base/random.js'
 import { isObject } from '../../base/records.js'
-import { fixedShareOfStep, stepCost } from '../inner/muon-work.js'
+import { fixedShareOfStep, sizesOf, stepCost } from '../inner/muon-work.js'
 import type { PaceChange, TrainerSetup } from '../ports/trainer.js'
 import { devicesSchema, type PeerConfig, type SwarmFile } from './schema.js'
 
 /** Seconds per local step with AdamW of a peer, with the run's batch size and its own `slowdown`. */
 export function secondsPerStep({ devices, peers, run }: SwarmFile, { name, slowdown }: PeerConfig): number {
   const at = peers.findIndex((peer) => peer.name === name)
-  const { secondsPerStep: configured = [1], batch = run.inner.batch } = devices
+  const { secondsPerStep: configured = [1], batch = run.inner.batch, tokensPerSecond, gpus = 1 } = devices
+  if (tokensPerSecond !== undefined)
+    return (
+      (slowdown * run.inner.batch * sizesOf(run.model).context) / (gpus * tokensPerSecond * stepCost(run))
+    )
   const fixed = fixedShareOfStep({ ...run, inner: { ...run.inner, batch, method: 'adamw' } })
-  const factor = slowdown * (1 + (1 - fixed) * (run.inner.batch / batch - 1))
+  const factor = (slowdown / gpus) * (1 + (1 - fixed) * (run.inner.batch / batch - 1))
   if (Array.isArray(configured)) return configured[at % configured.length] * factor
   return configured.median * Math.exp(configured.spread * normal(run.seed, stream.devices, at)) * factor
 }

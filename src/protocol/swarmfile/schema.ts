@@ -73,6 +73,19 @@ export const devicesSchema = z.strictObject({
     .describe(
       'Seconds per local step with AdamW; the additional time of Muon is estimated and added. A list with one value per peer, repeated if there are more peers, or a log-normal distribution, drawn with `run.seed`. By default 1 in virtual time, and otherwise whatever this machine takes.',
     ),
+  tokensPerSecond: z
+    .number()
+    .positive()
+    .optional()
+    .describe(
+      'In virtual time, in place of `secondsPerStep`: how many tokens a device trains, as `skein doctor` measures it. A step then takes as long as its batch needs.',
+    ),
+  gpus: count
+    .max(64)
+    .optional()
+    .describe(
+      'In virtual time: the GPUs of each peer, which divide its batch. The speeds are then those of one GPU, and `gpu` is on.',
+    ),
   batch: count
     .optional()
     .describe(
@@ -103,7 +116,7 @@ export const devicesSchema = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      'In virtual time: whether the devices are GPUs. They keep training while their host encodes and takes outer steps, but wait for batches, copies of the parameters and validations. Off by default.',
+      'In virtual time: whether the devices are GPUs. They keep training while their host encodes and takes outer steps, but wait for batches, copies of the parameters and validations. Within a cluster, they share steps as with NCCL. Off by default.',
     ),
   jitter: z
     .number()

@@ -134,8 +134,21 @@ describe('The plan of a run', () => {
     const { choices, best } = await planRun(read(slow, 'links.0.bytesPerSecond=600000'), byteTokenizer)
     const [exact, , fourBits] = choices.map(({ localSteps }) => localSteps)
     assert.ok(exact > fourBits, `${exact} steps in fp32, ${fourBits} in 4 bits`)
-    assert.deepEqual([choices.length, best?.isBusy], [6, true])
+    assert.deepEqual([choices.length, best?.isBusy], [7, true])
     assert.equal(best?.localSteps, Math.min(...choices.map(({ localSteps }) => localSteps)))
+  })
+
+  it("keeps the file's own settings if no others are as fast", async () => {
+    const { own, choices, best } = await planRun(
+      read(slow, 'run.localSteps=400', 'run.compression.codec=int2'),
+      byteTokenizer,
+    )
+    assert.deepEqual(
+      choices.filter(({ isOwn }) => isOwn).map(({ codec, forecast }) => [codec, forecast]),
+      [['int2', own]],
+    )
+    assert.ok(choices.some(({ isBusy, forecast }) => isBusy && forecast.seconds > own.seconds))
+    assert.ok(best!.forecast.seconds <= own.seconds)
   })
 
   it('does not treat a device as cut off if it is still in its first round', async () => {

@@ -123,10 +123,12 @@ function devicesOf(
   file: SwarmFile,
   { model, heldOutBatches = Infinity }: VirtualSwarm['figures'],
 ): readonly Device[] {
-  const cost = stepCost(file.run, model.vocabulary)
+  // A rate of tokens includes the optimizer's time already.
+  const cost = stepCost(file.run, file.devices.tokensPerSecond === undefined ? model.vocabulary : undefined)
   const { adapter, validation } = file.run
   const { size } = model.layout
-  const { jitter: spread, gpu, overheads = gpu || adapter !== undefined || isLarge(size) } = file.devices
+  const { jitter: spread, gpus, gpu = gpus !== undefined } = file.devices
+  const { overheads = gpu || adapter !== undefined || isLarge(size) } = file.devices
   // A forward pass is a third of a step, or half of one that computes no gradients for the base.
   const validationSteps = Math.min(validation.batches, heldOutBatches) / (adapter === undefined ? 3 : 2)
   return file.peers.map((peer, at) => ({
@@ -135,7 +137,7 @@ function devicesOf(
     secondsPerStep: cost * secondsPerStep(file, peer),
     changes: paceChanges(file, peer),
     ...(overheads && {
-      overheads: { ...usualCosts(size), averagingMs: averagingMs(size) },
+      overheads: { ...usualCosts(size), averagingMs: gpu ? 0 : averagingMs(size) },
       validationMs: 1000 * validationSteps * secondsPerStep(file, peer),
     }),
     ...(gpu && { gpu: hostCosts(size) }),

@@ -60,8 +60,19 @@ function links(file: Unvalidated): Iterable<Problem> {
 
 /** Runs after `devices.count` has been expanded into a list of peers. */
 function* counts(file: Unvalidated): Iterable<Problem> {
-  const { count, changes } = group(file.devices)
-  const { replicas, data, recipe } = group(file.run)
+  const { count, changes, tokensPerSecond, secondsPerStep } = group(file.devices)
+  const { replicas, data, recipe, model } = group(file.run)
+  const { kind = 'gpt' } = group(model)
+  if (tokensPerSecond !== undefined && secondsPerStep !== undefined)
+    yield about(
+      'devices.tokensPerSecond',
+      'and devices.secondsPerStep both give the speed; remove one of them',
+    )
+  else if (tokensPerSecond !== undefined && kind !== 'gpt' && kind !== 'llama')
+    yield about(
+      'devices.tokensPerSecond',
+      'needs a model of the kind gpt or llama; give devices.secondsPerStep',
+    )
   const peers = list(file.peers).length
   if (peers === 0) return
   const listed = `the file lists ${peers} ${peers === 1 ? 'peer' : 'peers'}`
