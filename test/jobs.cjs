@@ -75,15 +75,18 @@ const jobs = {
     ],
   },
   clusters: {
-    checks: '`--hosts`, login nodes, Slurm, and the bytes between clusters',
-    minutes: 10,
-    installs: ['tools', 'slurm'],
-    guards: [...within('src', 'cli/hosts/ cli/supervisor/ network/ protocol/core/teams/'), 'peers/service/'],
+    checks: '`--hosts`, login nodes, Slurm, teams with torch.distributed, and the bytes between clusters',
+    minutes: 16,
+    installs: ['tools', 'slurm', 'torch'],
+    guards: [
+      ...within('src', 'cli/hosts/ cli/supervisor/ network/ protocol/core/teams/ training/external/'),
+      'peers/service/',
+    ],
     lanes: [
       [
         suite(
           'network-serial',
-          ...within('network/bed', 'hosts clusters login-nodes cluster-traffic login-traffic'),
+          ...within('network/bed', 'hosts clusters login-nodes cluster-traffic login-traffic torch-hosts'),
         ),
       ],
       [suite('alone', 'e2e/slurm/')],

@@ -454,7 +454,12 @@ export class Rounds {
     if (!continuesEarly) this.#overlap.startStepsAhead()
     const busyMs = Math.max(
       0,
-      this.parts.world.now() - beganAt - trainMs + (aheadMs ?? 0) - (shared?.ms ?? 0),
+      this.parts.world.now() -
+        beganAt -
+        trainMs +
+        (aheadMs ?? 0) -
+        (shared?.ms ?? 0) -
+        (shared?.meetingMs ?? 0),
     )
     this.parts.dispatch({
       type: 'trained',

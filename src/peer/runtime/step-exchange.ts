@@ -91,6 +91,7 @@ export class StepExchange {
   /** What the other members' ranks have put in their stores, until the engine gets it. */
   #entries: Record<string, string> = {}
   #staysOnDevice = false
+  #meetingMs = 0
   /** Set once the engines have formed a group. */
   #backend?: GroupBackend
   /** When the trainer began its latest step in that group, and how long the one before took. */
@@ -144,7 +145,11 @@ export class StepExchange {
     const offers = new Map(this.#members.map((id) => [id, this.#offers.get(id)]))
     // If a member is missing, the others take their own steps, for which no gradient has to leave its device.
     this.#staysOnDevice = groups !== undefined && (!this.goesOn || groups.accepts(offers))
-    if (!this.#staysOnDevice || !this.goesOn) return
+    if (!this.#staysOnDevice) return
+    if (this.goesOn && groups!.isFormedFor(offers)) {
+      this.#backend = offer!.backend
+      return
+    }
     const relay = (own: StoreEntries) => {
       for (const [key, value] of Object.entries(own))
         for (const id of this.#others) this.#send(id, { type: 'entry', team, key, value })
@@ -153,8 +158,9 @@ export class StepExchange {
       return this.goesOn ? heard : null
     }
     const limitMs = Math.min(maxMeetingMs, this.round.deadlineMs / 2)
-    if (await groups!.join({ team, offers, limitMs, relay })) this.#backend = offer!.backend
+    if (this.goesOn && (await groups!.form({ team, offers, limitMs, relay }))) this.#backend = offer!.backend
     else this.#break()
+    this.#meetingMs = this.parts.world.now() - this.#beganAt
   }
 
   /** Makes a trainer's round share its steps. The team then decides when the time is up, instead of the trainer. */
@@ -188,7 +194,7 @@ export class StepExchange {
     else this.#break()
     if (outcome !== null) {
       this.#observed.steps++
-      this.#observed.ms += this.#step === 1 ? 0 : (sum?.waitedMs ?? this.#pace.stepMs)
+      this.#observed.ms += sum?.waitedMs ?? at - this.#pace.at
       if ('failure' in outcome) this.parts.groups?.forget()
     }
     const isLast = sum?.members.some((one) => one.isLast) ?? this.#isDue(this.#step, at)
@@ -251,6 +257,7 @@ export class StepExchange {
     return {
       steps,
       ms,
+      ...(this.#meetingMs > 0 && { meetingMs: this.#meetingMs }),
       ...(this.#backend && { backend: this.#backend }),
       ...(this.#done < this.#step && { isBroken: true }),
       ...(!this.hasRoom && { lacksMemory: true }),

@@ -59,10 +59,14 @@ export class TeamGroups {
     return [...offers].every(([id, one]) => one?.proof === this.parts.proofOf(id) && one.backend === backend)
   }
 
-  /** Resolves to whether the engine is in the group of these members. */
-  async join({ team, offers, limitMs, relay }: Meeting): Promise<boolean> {
+  /** Whether all of these members are still in the group of an earlier round. */
+  isFormedFor(offers: Meeting['offers']): boolean {
+    return this.#formed !== null && [...offers.values()].every((one) => one?.formedBy === this.#formed?.by)
+  }
+
+  /** Resolves to whether the engine is in a new group with these members. */
+  async form({ team, offers, limitMs, relay }: Meeting): Promise<boolean> {
     const [members, all] = [[...offers.keys()].join(), [...offers.values()] as GroupOffer[]]
-    if (all.every(({ formedBy }) => formedBy !== undefined && formedBy === this.#formed?.by)) return true
     this.#formed = null
     const { trainer, warn } = this.parts
     const plan = {

@@ -35,6 +35,8 @@ export const sharingReportSchema = z.strictObject({
   /** The exchanges that it began, and their total duration. */
   steps: whole,
   ms,
+  /** How long the members took to form a new group, or to give up. That says nothing about their links. */
+  meetingMs: ms.optional(),
   /** Set if the engines added up the gradients in a group. */
   backend: z.enum(groupBackends).optional(),
   /** Set if it finished the round alone, because somebody was late or gone. */

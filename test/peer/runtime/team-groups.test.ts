@@ -150,6 +150,6 @@ describe("The group of a team's engines", () => {
     assert.deepEqual([votes[0], votes[1], votes[3]], [false, false, true])
     const { members, ...sum } = sumOf([4, 4])
     assert.ok((await group!.judge({ ...sum, members: [members[0], { ...members[1], isLast: true }] })).isLast)
-    assert.deepEqual(exchange.end(), { steps: 4, ms: 12, backend: 'gloo', agreement: [0.5, 0.5] })
+    assert.deepEqual(exchange.end(), { steps: 4, ms: 16, backend: 'gloo', agreement: [0.5, 0.5] })
   })
 })

@@ -305,7 +305,7 @@ function measureRound(
 ) {
   const startedAt = ctx.state.lead?.times.assignedAt.get(assignment)
   if (startedAt === undefined || steps === 0) return { speed: reported, overheadMs: null }
-  const openMs = Math.max(0, ctx.at - startedAt - waitedMs - (shared?.ms ?? 0))
+  const openMs = Math.max(0, ctx.at - startedAt - waitedMs - (shared?.ms ?? 0) - (shared?.meetingMs ?? 0))
   const elapsedMs = openMs + aheadMs
   const speed = clampSpeed(reported, steps, elapsedMs)
   return { speed, overheadMs: Math.min(openMs, Math.max(0, elapsedMs - (steps / speed) * 1000)) }

@@ -234,17 +234,17 @@ export function planSharedRound(
   if (head.home && steps! * Math.min(...shares) < leastSteps(head.home.text, setup.run)) return undefined
   const waitMs = 2 * team.stepMs + heartbeatMs
   // Members get the model at different times, and a new number of rows has to be compiled.
-  const modelMs = Math.max(...members.map(({ id }) => medianOverheadMs(lead, id)))
-  // An engine that also validates does that first. A forward pass takes half a step at most.
-  const validationMs = setup.validatesBetweenRounds ? (setup.run.validation.batches * team.stepMs) / 2 : 0
-  const startMs = 2 * (waitMs + modelMs) + validationMs
+  const startMs = 2 * (waitMs + Math.max(...members.map(({ id }) => medianOverheadMs(lead, id))))
+  // The leader's engine may have to validate first. A forward pass takes half a step at most.
+  const mayValidate = setup.validatesBetweenRounds && team.batches.has(setup.self.id)
+  const validationMs = mayValidate ? (setup.run.validation.batches * team.stepMs) / 2 : 0
   const sharingFor = (worker: PeerId) => ({
     team: assignmentId(proposed.index + 1),
     members: members.map(({ id, addresses }) => ({
       id,
       ...(isCrowd(proposed) && id < worker && { addresses }),
     })),
-    startMs,
+    startMs: startMs + (worker === setup.self.id ? 0 : validationMs),
     waitMs,
     ...(mayGroup(members) && { mayGroup: true as const }),
   })

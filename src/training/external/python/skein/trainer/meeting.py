@@ -29,7 +29,8 @@ class Meeting:
             self._store.set(key, b64decode(entries[key]))  # type: ignore[arg-type]
         self._known.update(entries)
         self._thread.join(POLL_SECONDS)
-        is_over = not self._thread.is_alive()
+        # gloo may go on dialling long after its time is up.
+        is_over = not self._thread.is_alive() or self.group.failure is not None
         new = {key: b64encode(self._store.get(key)).decode() for key in set(self._store.list_keys()) - self._known}
         self._known.update(new)
         each = of_all_ranks((new, is_over, self.group.failure))
