@@ -109,7 +109,7 @@ describe('skein plan', () => {
   const cases: [what: string, set: string[], shown: RegExp][] = [
     [
       'single gradients',
-      ['run.inner.method=gradient', 'run.localSteps=1', 'devices.secondsPerStep=[10]'],
+      ['run.inner.method=gradient', 'run.localSteps=1', 'devices.secondsPerStep=[1]'],
       /localSteps=1 .*With single gradients, probing for faulty workers is off/s,
     ],
     [

@@ -187,7 +187,7 @@ function needsFacts(
     ],
     [
       `${percent(lines.utilisation)} busy`,
-      `needs ${rate(lines.leader)} at the leader, or ${rate(lines.ring)} per link in a ring of ${lines.between}, if devices wait for fp32 updates every ${localSteps} steps`,
+      `needs ${rate(lines.leader)} at the leader, or ${rate(lines.ring)} per link in a ring of ${lines.between}, if devices wait for fp32 updates every ${several(localSteps, 'step')}`,
     ],
   ]
 }

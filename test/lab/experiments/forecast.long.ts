@@ -135,7 +135,10 @@ describe('The plan of a run', () => {
     const [exact, , fourBits] = choices.map(({ localSteps }) => localSteps)
     assert.ok(exact > fourBits, `${exact} steps in fp32, ${fourBits} in 4 bits`)
     assert.deepEqual([choices.length, best?.isBusy], [7, true])
-    assert.equal(best?.localSteps, Math.min(...choices.map(({ localSteps }) => localSteps)))
+    assert.equal(
+      best?.localSteps,
+      Math.min(...choices.filter(({ isBusy }) => isBusy).map(({ localSteps }) => localSteps)),
+    )
   })
 
   it("keeps the file's own settings if no others are as fast", async () => {
@@ -153,8 +156,8 @@ describe('The plan of a run', () => {
 
   it('does not treat a device as cut off if it is still in its first round', async () => {
     const two = ['clusters=[{name: lab}]', 'devices={count: 2, secondsPerStep: [0.01, 1]}']
-    const { best } = await planRun(read(...two, 'run.startPeers=2', 'run.dylu=false'), byteTokenizer)
-    assert.deepEqual([best?.localSteps, best?.isBusy], [10, true])
+    const { best, choices } = await planRun(read(...two, 'run.startPeers=2', 'run.dylu=false'), byteTokenizer)
+    assert.deepEqual([choices[0].localSteps, choices[0].isEnough, best?.isBusy], [10, true, true])
   })
 
   it('does not try longer rounds if devices wait for each other and not for links', async () => {

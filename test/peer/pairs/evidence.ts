@@ -61,7 +61,7 @@ const signs: Partial<Record<FeatureId, (run: Evidence) => boolean>> = {
   probes(run) {
     const isRefused = run
       .entries('refuse')
-      .some(({ worker, reason }) => worker === run.idOf('faulty') && /disagrees/.test(reason))
+      .some(({ worker, reason }) => worker === run.idOf('faulty') && /differs from the others/.test(reason))
     const isReported = run.reports.some(
       (one) => one.type === 'warning' && / of faulty point/.test(one.message),
     )

@@ -65,7 +65,7 @@ export async function simulate({ run, figures, text, ...parts }: Parts, evidence
   // A probe may reject an honest contribution now and then, but nothing else may.
   const faulty = evidence.idOf('faulty')
   for (const { worker, reason } of evidence.entries('refuse'))
-    if (worker !== faulty) assert.match(reason, /disagrees/)
+    if (worker !== faulty) assert.match(reason, /differs from the others/)
   for (const { who } of evidence.entries('revoke')) assert.equal(who, faulty)
 }
 

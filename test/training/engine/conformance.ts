@@ -6,10 +6,14 @@ import { UserError } from '../../../src/base/user-error.js'
 import { inMemory } from '../../../src/lab/simulator/task.js'
 import { RoundAborted } from '../../../src/protocol/ports/trainer.js'
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
-import { type MakeEngine, selfCheck } from '../../../src/training/engine/checks/self-check.js'
+import {
+  type MakeEngine,
+  selfCheck,
+  syntheticTokens,
+} from '../../../src/training/engine/checks/self-check.js'
 import { openBackend } from '../../../src/training/engine/eager/backends.js'
 import { eagerEngine } from '../../../src/training/engine/eager/eager.js'
-import type { Engine, TrainingSession } from '../../../src/training/engine/engine.js'
+import { type Engine, freshInner, type TrainingSession } from '../../../src/training/engine/engine.js'
 import { EngineInUse } from '../../../src/training/engine/engine-in-use.js'
 import { LocalTrainer, type RoundControl } from '../../../src/training/engine/local-trainer.js'
 import type { EngineName } from '../../../src/training/engine/names.js'
@@ -169,7 +173,12 @@ function compiled(): void {
     process.env = { ...given, SKEIN_TORCH_COMPILE: '1' }
     const make = await openTorch({ device: null, threads: 1, gpuOnly: false })
     try {
-      const [actual, expected] = [await observe(await make(gpt(config), options)), await reference()]
+      const model = gpt(config)
+      const engine = await make(model, options)
+      const trial = engine.train(model.initial(1), freshInner(model.layout.size))
+      // With other rows than the steps have, as a team's member may get any share of a batch.
+      assert.equal(await trial.compile!(syntheticTokens(model, 3)), null)
+      const [actual, expected] = [await observe(engine), await reference()]
       for (const [step, loss] of actual.losses.entries())
         assert.ok(relative(loss, expected.losses[step]) < 1e-4)
     } finally {

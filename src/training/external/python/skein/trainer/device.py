@@ -52,9 +52,9 @@ def has_bf16(device: torch.device) -> bool:
     """NVIDIA's GPUs compute in bfloat16 since Ampere, Apple's since macOS 14, and AMD's since CDNA and RDNA 3."""
     if device.type == "mps":
         return torch.backends.mps.is_macos_or_newer(14, 0)
-    if device.type == "cpu":
+    if device.type != "cuda":
         # Other processors would emulate it, more slowly than they compute in float32.
-        return torch.cpu._is_avx512_bf16_supported()
+        return device.type == "cpu" and torch.cpu._is_avx512_bf16_supported()
     if torch.version.hip is not None:
         return not AMD_WITHOUT_BF16.match(torch.cuda.get_device_properties(device).gcnArchName)
     return torch.cuda.get_device_capability(device)[0] >= 8

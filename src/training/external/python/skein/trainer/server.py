@@ -130,9 +130,9 @@ class Server:
         with torch.enable_grad():
             return {"failure": compile_in(partial(network.backward, part, 1))}
 
-    def step(self, session: int, settings: Message, **batch: Any) -> Message:
+    def step(self, session: int, attachment: bytearray, rows: int, micro_batch_size: int, settings: Message) -> Any:
         """If loss or gradient is not finite, nothing changes."""
-        metrics = self.gradient(session, **batch)
+        metrics = self.gradient(session, attachment, rows, micro_batch_size)
         if all(map(math.isfinite, metrics.values())):
             self.sessions[session].update(metrics["norm"], settings)
         return metrics
