@@ -109,7 +109,12 @@ describe('skein plan', () => {
   const cases: [what: string, set: string[], shown: RegExp][] = [
     [
       'single gradients',
-      ['run.inner.method=gradient', 'run.localSteps=1', 'devices.secondsPerStep=[1]'],
+      [
+        'run.inner.method=gradient',
+        'run.localSteps=1',
+        'devices.secondsPerStep=[10]',
+        'links.0.bytesPerSecond=4e4',
+      ],
       /localSteps=1 .*With single gradients, probing for faulty workers is off/s,
     ],
     [

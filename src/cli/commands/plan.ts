@@ -130,7 +130,9 @@ function planLines(
 
 const bestLines = (best: Choice, file: SwarmFile, isOfRecipe: boolean): readonly string[] => [
   ...(best.isOwn
-    ? ["best: the file's own settings; no others are faster without longer rounds"]
+    ? [
+        `best: the file's own settings, ${best.isBusy ? 'which keep the devices busy' : 'as no other codec or layout is faster'}`,
+      ]
     : [
         `best: ${settingsOf(best, file, isOfRecipe).join(' ')}`,
         ...(best.isBusy

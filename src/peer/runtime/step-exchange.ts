@@ -132,7 +132,7 @@ export class StepExchange {
 
   /** Whether `meet` has to be called before the first step. */
   get hasToMeet(): boolean {
-    return this.sharing.mayGroup === true && this.#offers.size < this.#members.length && this.goesOn
+    return this.sharing.mayGroup === true && this.hasRoom && !this.#offers.has(this.parts.mesh.self)
   }
 
   /** Forms a group with the other members, if they all can. Otherwise their gradients pass through the peers. */
@@ -140,8 +140,11 @@ export class StepExchange {
     const [{ mesh, groups, isOfSite = () => true }, team] = [this.parts, this.#team]
     const offer = this.#others.every(isOfSite) ? groups?.offerTo(this.#members) : undefined
     this.#offers.set(mesh.self, offer)
-    for (const id of this.#others) this.#send(id, { type: 'offer', team, ...(offer && { offer }) })
-    await this.#within(this.sharing.startMs, () => this.#until(() => !this.hasToMeet))
+    if (this.goesOn)
+      for (const id of this.#others) this.#send(id, { type: 'offer', team, ...(offer && { offer }) })
+    await this.#within(this.sharing.startMs, () =>
+      this.#until(() => !this.goesOn || this.#offers.size === this.#members.length),
+    )
     const offers = new Map(this.#members.map((id) => [id, this.#offers.get(id)]))
     // If a member is missing, the others take their own steps, for which no gradient has to leave its device.
     this.#staysOnDevice = groups !== undefined && (!this.goesOn || groups.accepts(offers))

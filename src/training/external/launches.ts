@@ -94,8 +94,10 @@ export function trainerLaunch(
       HF_HUB_OFFLINE: '1',
       ...keepingMemory(env),
       NCCL_SOCKET_IFNAME: env.NCCL_SOCKET_IFNAME ?? `=${interfaces.join()}`,
-      // Otherwise PyTorch would end the process when a member of its team fails.
+      // Otherwise PyTorch would end the process when a member of its team fails, at once or after some minutes.
       TORCH_NCCL_ASYNC_ERROR_HANDLING: '0',
+      TORCH_NCCL_ENABLE_MONITORING: '0',
+      TORCH_NCCL_DUMP_ON_TIMEOUT: '0',
       ...onThreads(threads),
     },
     folder,

@@ -9,7 +9,7 @@ import sys
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import timedelta
 from typing import Any
 
@@ -42,12 +42,7 @@ class Group:
             with self._guarded():
                 store.set_timeout(timedelta(seconds=seconds))
                 if self.is_nccl:
-                    torch.cuda.set_device(self.device)
-                    nccl = dist.ProcessGroupNCCL.Options()
-                    # Another thread can abort only calls that do not block.
-                    nccl.config.blocking = 0
-                    self._backend = backend = dist.ProcessGroupNCCL(store, self.rank, self.size, nccl)
-                    backend.eager_connect_single_device(self.device)
+                    self._connect_nccl(store)
                 else:
                     gloo: Any = dist.ProcessGroupGloo
                     options = gloo._Options()
@@ -55,6 +50,21 @@ class Group:
                     self._backend = gloo(store, self.rank, self.size, options)
             # NCCL opens its connections only now.
             self.add(torch.zeros(1, device=self.device))
+
+    def _connect_nccl(self, store: Any) -> None:
+        """Another thread can abort only a backend that exists, and calls that do not block."""
+        torch.cuda.set_device(self.device)
+        nccl: Any = dist.ProcessGroupNCCL
+        options = nccl.Options()
+        options.config.blocking, options._timeout = 0, timedelta(seconds=PATIENCE_SECONDS)
+        if nccl.__name__ == "ProcessGroupNCCL2":
+            # In PyTorch 2.16, this one would connect in its constructor, on a GPU of its choice.
+            options.lazy_init = True
+            backend = nccl(store, self.rank, self.size, options, self.device)
+        else:
+            backend = nccl(store, self.rank, self.size, options)
+        self._backend = backend
+        backend.eager_connect_single_device(self.device)
 
     @contextmanager
     def within(self, seconds: float = PATIENCE_SECONDS) -> Iterator[None]:
@@ -68,6 +78,9 @@ class Group:
             self.wait()
             if self.is_nccl:
                 torch.cuda.current_stream().synchronize()
+                # A collective that NCCL has given up ends without an exception.
+                if (backend := self._backend) and (error := backend.get_error().name) != "SUCCESS":
+                    self.close(f"NCCL reports {error}")
         finally:
             watch.cancel()
 
@@ -101,7 +114,8 @@ class Group:
             print(f"a group of {self.size} ranks has ended: {why}", file=sys.stderr)
         backends, self._backend = [self._backend], None
         if self.is_nccl and backends[0] is not None:
-            backends[0].abort()
+            with suppress(RuntimeError):
+                backends[0].abort()
         # gloo closes its connections when it is destroyed, which first waits for its collectives to time out.
         threading.Thread(target=backends.clear, daemon=True).start()
 

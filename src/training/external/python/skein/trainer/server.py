@@ -18,6 +18,7 @@ import torch
 import torch.distributed as dist
 import torch.nn.functional as F
 from torch import Tensor
+from torch.multiprocessing.spawn import spawn
 
 from skein.link import Link, Message, rank, ranks
 from skein.trainer.base import Base
@@ -248,4 +249,4 @@ def main() -> None:
     if count <= 1:
         return serve(0, 1, settings, None)
     meeting_file = os.path.join(tempfile.mkdtemp(dir=settings["folder"]), "ranks")
-    torch.multiprocessing.spawn(serve, (count, settings, meeting_file), count)
+    spawn(serve, (count, settings, meeting_file), count)

@@ -80,7 +80,7 @@ class Training(Optimizer):
     ) -> tuple[Tensor, Buckets | None]:
         """The summed loss of this rank's rows, and their gradient on its way to the group."""
         parts = self.model.micro_batches(tokens, micro_batch_size)
-        buckets = group and Buckets(group, self.gradient, self.model.layout, dtype)
+        buckets = Buckets(group, self.gradient, self.model.layout, dtype) if group else None
         with together(), torch.enable_grad(), buckets or nullcontext():
             total = self.gradient.zero_().new_zeros(())
             for rows in parts:
