@@ -1,17 +1,13 @@
 // Averages the gradients of a team in every step of a round, so that its machines train one model.
 //
-// The gradient is cut into pieces, and each member averages its share of them: it gets those pieces from all the others,
-// and sends their mean back (reduce-scatter and all-gather). So a machine transfers under twice the gradient in each
-// direction, however large the team is. All members get the same bits, and therefore make the same update.
-//
-// Engines that have formed a group add up their gradients themselves. Then only the figures of each step come here.
+// The gradients pass through the peers in pieces, unless the engines have formed a group and add them up themselves.
+// Then only the figures of each step come here.
 //
 // Nothing here is needed for the round to succeed. If a member is late or gone, the exchange ends for everybody. Each
 // finishes the round with its own gradients, and the team head averages the results, as it does in any round.
 
 import type { AssignmentId, PeerId } from '../../base/ids.js'
 import { mean } from '../../base/statistics.js'
-import type { Vector } from '../../base/vectors.js'
 import type { Assignment } from '../../protocol/core/ledger/entries.js'
 import { shouldContinue } from '../../protocol/inner/round-plan.js'
 import type {
@@ -22,17 +18,10 @@ import type {
   StoreEntries,
 } from '../../protocol/ports/group.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
-import type { AverageGradient, Round, StepGradient } from '../../protocol/ports/trainer.js'
-import { bf16 } from '../../protocol/vectors/bf16.js'
-import { judgeNorms, type MemberPiece } from '../../protocol/vectors/jobs/averaging.js'
-import {
-  type GroupOffer,
-  maxPieceValues,
-  type Sharing,
-  type SharingReport,
-  type StepMessage,
-} from '../../protocol/wire/shared-steps.js'
-import { runJob } from './jobs.js'
+import type { AverageGradient, Round } from '../../protocol/ports/trainer.js'
+import { judgeNorms } from '../../protocol/vectors/jobs/averaging.js'
+import type { GroupOffer, Sharing, SharingReport, StepMessage } from '../../protocol/wire/shared-steps.js'
+import { PieceExchange } from './piece-exchange.js'
 import type { TeamGroups } from './team-groups.js'
 import type { World } from './world.js'
 
@@ -50,7 +39,6 @@ export interface ExchangeParts {
 }
 
 type Signal = Extract<StepMessage, { type: 'offer' | 'ready' | 'leave' }>
-type Piece = Extract<StepMessage, { type: 'gradient' | 'mean' }>
 
 /** A group has to form within half of the round's deadline, but never gets more than this. */
 const maxMeetingMs = 120_000
@@ -86,6 +74,7 @@ export class StepExchange {
   readonly #members: readonly PeerId[]
   readonly #others: readonly PeerId[]
   readonly #beganAt: number
+  readonly #pieces: PieceExchange
   readonly #ready = new Set<PeerId>()
   readonly #offers = new Map<PeerId, GroupOffer | undefined>()
   /** What the other members' ranks have put in their stores, until the engine gets it. */
@@ -96,13 +85,10 @@ export class StepExchange {
   #backend?: GroupBackend
   /** When the trainer began its latest step in that group, and how long the one before took. */
   #pace = { at: 0, stepMs: 0 }
-  /** The pieces of this step and the next that have arrived, by `keyOf`. */
-  readonly #inbox = new Map<string, Piece>()
   /** Drops the messages that are still queued when the exchange breaks. */
   readonly #broken = new AbortController()
   readonly #waiting: (() => void)[] = []
-  #parameters = 0
-  /** The norms of the members' gradients in the latest step. */
+  /** The norms of the members' gradients in the group's latest step. */
   #norms: readonly number[] = []
   /** The current step, the number of complete exchanges, and the last step in which everybody takes part. */
   #step = 0
@@ -125,6 +111,13 @@ export class StepExchange {
     this.#members = sharing.members.map(({ id }) => id)
     this.#others = this.#members.filter((id) => id !== parts.mesh.self)
     this.#beganAt = parts.world.now() - waitedMs
+    this.#pieces = new PieceExchange({
+      ...{ team: this.#team, members: this.#members, self: parts.mesh.self, observed: this.#observed },
+      ...{ world: parts.world, clip: parts.clip },
+      isOn: () => this.#isOn,
+      until: (isMet) => this.#until(isMet),
+      send: (to, message) => this.#send(to, message),
+    })
     for (const { id, addresses } of sharing.members)
       if (addresses !== undefined) parts.mesh.call(id, addresses)
     if (!hasRoom) this.close()
@@ -218,16 +211,14 @@ export class StepExchange {
 
   readonly #average: AverageGradient = async (gradient) => {
     const { world } = this.parts
-    this.#parameters = gradient.values.length
+    this.#pieces.parameters = gradient.values.length
     if (++this.#step === 1) await this.#within(this.sharing.startMs, () => this.#gather())
     const askedAt = world.now()
     const usualMs = this.#observed.ms / Math.max(1, this.#observed.steps)
     let isLast = this.#isDue(this.#step, askedAt + usualMs)
     if (this.#isOn) {
       await this.#within(this.sharing.waitMs, async () => {
-        const [, heard] = await Promise.all([this.#scatter(gradient, isLast), this.#reduce(gradient)])
-        await this.#collect(gradient.values, heard.limit)
-        isLast ||= heard.isLast
+        isLast = await this.#pieces.average(gradient, this.#step, isLast)
       })
       this.#observed.steps++
       this.#observed.ms += world.now() - askedAt
@@ -273,7 +264,7 @@ export class StepExchange {
   close(): void {
     if (this.#hasLeft) return
     this.#hasLeft = true
-    this.#inbox.clear()
+    this.#pieces.clear()
     for (const id of this.#others)
       this.parts.mesh.steps.send(id, { type: 'leave', team: this.#team, step: this.#done })
     this.#wake()
@@ -285,7 +276,7 @@ export class StepExchange {
     else if (message.type === 'offer') this.#offers.set(from, message.offer)
     else if (message.type === 'entry') this.#entries[message.key] = message.value
     else if (message.type === 'leave') this.#lastStep = Math.min(this.#lastStep, message.step)
-    else if (this.#expects(from, message)) this.#inbox.set(keyOf(message, from), message)
+    else this.#pieces.hear(from, message, this.#done)
     this.#wake()
   }
 
@@ -299,34 +290,6 @@ export class StepExchange {
     this.close()
   }
 
-  /** Limits the inbox to what two steps need. */
-  #expects(from: PeerId, { type, step, piece, values }: Piece): boolean {
-    const { start, end, owner } = this.#pieceAt(piece)
-    return (
-      (step === this.#done + 1 || step === this.#done + 2) &&
-      piece < this.#pieces &&
-      owner === (type === 'mean' ? from : this.parts.mesh.self) &&
-      values.length === bf16.encodedBytes(end - start)
-    )
-  }
-
-  /** Every member has the same number of pieces, and at least one, so it hears from everybody in each step. */
-  get #pieces(): number {
-    const { length } = this.#members
-    return length * Math.ceil(this.#parameters / length / maxPieceValues)
-  }
-
-  #pieceAt(piece: number) {
-    const [start, end] = [piece, piece + 1].map((at) => Math.floor((at * this.#parameters) / this.#pieces))
-    return { start, end, owner: this.#members[piece % this.#members.length] }
-  }
-
-  /** The pieces that other members average. */
-  get #theirs() {
-    const all = Array.from({ length: this.#pieces }, (_, piece) => ({ piece, ...this.#pieceAt(piece) }))
-    return all.filter(({ owner }) => owner !== this.parts.mesh.self)
-  }
-
   /** Waits until everybody has a first gradient. Members begin at different times, which says nothing about the network. */
   async #gather(): Promise<void> {
     if (this.#isOn) for (const id of this.#others) this.#send(id, { type: 'ready', team: this.#team })
@@ -334,69 +297,8 @@ export class StepExchange {
     if (!this.#others.every(this.parts.isOfSite ?? (() => true))) this.#break()
   }
 
-  /** Sends the other members the pieces that they average. */
-  async #scatter({ values, norm, targets }: StepGradient<Vector>, isLast: boolean): Promise<void> {
-    const [team, step] = [this.#team, this.#step]
-    for (const { piece, start, end, owner } of this.#theirs) {
-      if (!this.#isOn) return
-      const bytes = await runJob(this.parts.world, 'encodePiece', { gradient: values, start, end })
-      this.#send(owner, { type: 'gradient', team, step, piece, values: bytes, norm, targets, isLast })
-    }
-  }
-
-  /** Replaces the pieces that the other members have averaged. @param limit the largest plausible norm */
-  async #collect(gradient: Vector, limit: number): Promise<void> {
-    for (const { piece, start, end, owner } of this.#theirs) {
-      const got = await this.#take({ type: 'mean', step: this.#step, piece }, owner)
-      if (got === null) return
-      if (!(await runJob(this.parts.world, 'takeMean', { gradient, start, end, bytes: got.values, limit })))
-        this.#observed.corrupt.add(this.#members.indexOf(owner))
-    }
-  }
-
-  /** Averages this member's pieces, and sends them to the others. Returns the largest plausible norm, and whether anybody's time is up. */
-  async #reduce(own: StepGradient<Vector>): Promise<{ limit: number; isLast: boolean }> {
-    const { mesh, world, clip } = this.parts
-    const [team, step, place] = [this.#team, this.#step, this.#members.indexOf(mesh.self)]
-    const [heard, before] = [{ limit: 0, isLast: false }, this.#norms]
-    for (let piece = place; piece < this.#pieces; piece += this.#members.length) {
-      const { start, end } = this.#pieceAt(piece)
-      const members: MemberPiece[] = []
-      for (const id of this.#members) {
-        const got = id === mesh.self ? undefined : await this.#take({ type: 'gradient', step, piece }, id)
-        if (got === null) return heard
-        heard.isLast ||= got?.isLast === true
-        const { norm, targets } = got ?? own
-        members.push({ norm, targets, bytes: got?.values ?? null })
-      }
-      const { limit, plausible } = judgeNorms(members, before, clip)
-      this.#norms = members.map(({ norm }) => norm)
-      heard.limit = limit
-      const { bytes, corrupt, cosines } = await runJob(world, 'averagePiece', {
-        ...{ gradient: own.values, start, end, members, plausible },
-        measuresAgreement: piece === place,
-      })
-      for (const member of corrupt) this.#observed.corrupt.add(member)
-      if (cosines !== null) this.#observed.cosines.push(cosines)
-      for (const id of this.#others) this.#send(id, { type: 'mean', team, step, piece, values: bytes })
-    }
-    return heard
-  }
-
   #send(to: PeerId, message: StepMessage): void {
     if (!this.parts.mesh.steps.send(to, message, this.#broken.signal)) this.#break()
-  }
-
-  /** Waits for a piece. Returns null if the exchange ends first. */
-  async #take<Type extends Piece['type']>(
-    name: PieceName<Type>,
-    from: PeerId,
-  ): Promise<Extract<Piece, { type: Type }> | null> {
-    const key = keyOf(name, from)
-    await this.#until(() => this.#inbox.has(key))
-    const piece = this.#inbox.get(key)
-    this.#inbox.delete(key)
-    return this.#isOn ? (piece as Extract<Piece, { type: Type }>) : null
   }
 
   async #until(isMet: () => boolean): Promise<void> {
@@ -411,7 +313,3 @@ export class StepExchange {
     return work().finally(this.parts.world.later(ms, () => this.#break()))
   }
 }
-
-type PieceName<Type = Piece['type']> = Pick<Piece, 'step' | 'piece'> & { readonly type: Type }
-
-const keyOf = ({ type, step, piece }: PieceName, from: PeerId): string => `${type} ${step} ${piece} ${from}`
