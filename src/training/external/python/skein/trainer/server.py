@@ -225,7 +225,8 @@ def serve(index: int, count: int, settings: Message, meeting_file: str | None) -
         if sys.platform == "linux":
             os.environ["GLOO_SOCKET_IFNAME"] = "lo"
         dist.init_process_group("gloo", store=store, rank=index, world_size=count)
-        torch.set_num_threads(max(1, torch.get_num_threads() // count))
+    # By the variable alone, MKL would use no more threads than it sees physical cores.
+    torch.set_num_threads(max(1, int(os.environ["OMP_NUM_THREADS"]) // count))
     device = open_device(settings["needsGpu"])
     group = Group(device, rank(), ranks()) if store else None
     if store and group:
