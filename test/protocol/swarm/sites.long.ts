@@ -61,7 +61,7 @@ describe('A site of several machines', () => {
     const [slow, fast] = both.map((swarm) => swarm.of('run-finished')[0].seconds)
     assert.ok(fast < slow / 2.5)
     const sharing = await sites().startAll().run()
-    assert.deepEqual(sharing.of('tuned').at(-1)?.teams, [{ cluster: 'lab-1', choice: 'shared' }])
+    assert.deepEqual(sharing.of('tuned').at(-1)?.teams, [{ cluster: 'lab-1', choice: 'shared', by: 'skein' }])
     assert.ok(rows(sharing)[1].loss! < three, `${rows(sharing)[1].loss} against ${three}`)
     assert.ok(sharing.of('run-finished')[0].seconds < slow / 2.5)
   })
