@@ -12,7 +12,7 @@ import { localStep } from '../../protocol/inner/local-step.js'
 import { flatBatch, type ReplaySample } from '../../protocol/inner/packed-row.js'
 import { createDataLoader } from '../../protocol/inner/reading.js'
 import { placeholderSample, withReplay } from '../../protocol/inner/replay.js'
-import { dataAt, maxSteps, positionAt, rowsAt, shouldContinue } from '../../protocol/inner/round-plan.js'
+import { dataAt, maxSteps, rowsAt, shouldContinue } from '../../protocol/inner/round-plan.js'
 import { StreamedRows } from '../../protocol/inner/streamed-rows.js'
 import { StreamedBatches } from '../../protocol/inner/token-stream.js'
 import { isLarge } from '../../protocol/outer/memory.js'
@@ -36,14 +36,8 @@ import { textOf } from '../model/architecture.js'
 import type { Model, TextModel } from '../model/model.js'
 import { isCalibrated } from './calibration-length.js'
 import { requireFiniteStart } from './checks/finite-start.js'
-import {
-  type Engine,
-  freshInner,
-  type InferenceSession,
-  isFiniteStep,
-  type StepMetrics,
-  type TrainingSession,
-} from './engine.js'
+import { requireFinite } from './checks/finite-step.js'
+import { type Engine, freshInner, type InferenceSession, type TrainingSession } from './engine.js'
 import type { EngineInUse } from './engine-in-use.js'
 import { generateBatched, greedyContinuation } from './generation/batched.js'
 import { Continuation } from './generation/continuation.js'
@@ -486,18 +480,6 @@ export class LocalTrainer {
       'use parameters of the same model: compare run.model of both runs',
     )
   }
-}
-
-function requireFinite(metrics: StepMetrics, round: Round, step: number): void {
-  if (isFiniteStep(metrics)) return
-  const { loss, norm } = metrics
-  const what = Number.isFinite(loss) ? `the gradient's norm is ${norm}` : `the loss is ${loss}`
-  const place = `position ${positionAt(round, step)} of shard ${round.shard}`
-  throw new UserError(
-    'training',
-    `${what} at local step ${step} of ${round.steps} (${place}); the round is discarded`,
-    'lower run.inner.learningRate or run.outer.learningRate, or warm up longer with run.inner.warmupSteps',
-  )
 }
 
 /** Scales a gradient down in place if its norm is above `maxNorm`. */

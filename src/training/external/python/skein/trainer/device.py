@@ -90,7 +90,7 @@ def describe(device: torch.device) -> Message:
         "gpus": gpu_count(),
         "free": free,
         "hasBf16": all(of_all_ranks(has_bf16(device))),
-        # Older releases cannot list the entries of a store.
+        # A team's meeting has to list the entries of a store, which a user's own PyTorch may be unable to do.
         "backend": backend_for(device) if dist.is_available() and hasattr(dist.Store, "list_keys") else None,
         "fusesAttention": is_nvidia or device.type == "cpu",
     }
