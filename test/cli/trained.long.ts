@@ -32,16 +32,16 @@ describe('A trained model on the command line', () => {
       loss: null,
     }
     const { checkpoints } = runPaths(join(place.folder, 'made'))
-    await saveCheckpoint(checkpoints, initialParameters(model, 1), layoutOf(model), metadata, 1)
+    await saveCheckpoint(checkpoints, initialParameters(model, 1), layoutOf(model), metadata)
     const brief = '{% for message in messages %}{{ message.content }}\n{% endfor %}'
     const talking = runPaths(join(place.folder, 'brief')).checkpoints
     const talks = { ...metadata, template: brief }
-    await saveCheckpoint(talking, initialParameters(model, 1), layoutOf(model), talks, 1)
+    await saveCheckpoint(talking, initialParameters(model, 1), layoutOf(model), talks)
     const resnet = modelSchema.parse({ kind: 'resnet', preset: 'nano' })
     const data = { vocabulary: 8, sample: [16, 16, 1] }
     const { layout, initial } = architectureOf(resnet, data)
     const images = runPaths(join(place.folder, 'images')).checkpoints
-    await saveCheckpoint(images, initial(1), layout, { ...metadata, model: { ...resnet, ...data } }, 1)
+    await saveCheckpoint(images, initial(1), layout, { ...metadata, model: { ...resnet, ...data } })
     // A single image of 4 x 4 pixels and class 7, in the format of MNIST.
     mkdirSync(join(place.folder, 'small'))
     const extents = (...values: number[]) => Buffer.from(values.flatMap((value) => [0, 0, 0, value]))

@@ -15,7 +15,7 @@ describe('What a replica stores', () => {
   it('includes the contributions since the previous snapshot', () => {
     assert.deepEqual(copies(1000, 'fp32'), {
       '3 snapshots': 9,
-      '5 checkpoints': 5,
+      '13 checkpoints': 13,
       '26 contributions': 26,
       '2 rounds': 10,
     })
@@ -24,7 +24,7 @@ describe('What a replica stores', () => {
   it('includes the temporary files of a large model, whose rounds are small', () => {
     assert.deepEqual(copies(minParametersOnDisk, 'int4'), {
       '3 snapshots': 9,
-      '5 checkpoints': 5,
+      '13 checkpoints': 13,
       '26 contributions': 3,
       '2 rounds': 0,
       "the optimizer's state": 4,

@@ -9,16 +9,11 @@ import { sweepTemporary } from '../store/atomic.js'
 import { contentOf, encodeSafetensors, type Tensor, type TensorFile } from '../store/safetensors.js'
 import { readSafetensors, writeSafetensors } from '../store/safetensors-file.js'
 import { errorCode, StoreError, storeError } from '../store/store-error.js'
-import {
-  ensureFolder,
-  keepNewestVersions,
-  listVersions,
-  namesIn,
-  versionPath,
-} from '../store/versioned-files.js'
+import { ensureFolder, keepVersions, listVersions, namesIn, versionPath } from '../store/versioned-files.js'
 import { markedBest } from './best-checkpoint.js'
 import { lossText } from './checkpoint-file.js'
 import { finishedVersions } from './finished-versions.js'
+import { keptVersions, type Retention } from './thinning.js'
 
 export interface CheckpointMetadata {
   readonly run: string
@@ -53,41 +48,31 @@ export interface Checkpoint {
 /** Marks files written by this program. The number is the version of the metadata's layout. */
 const format = 'skein-1'
 
-/**
- * Writes the checkpoint of a version, and prunes the others.
- *
- * @param every the interval of scheduled checkpoints. Any other version is kept only until there is a newer one.
- * @returns the path of the new checkpoint
- * @throws StoreError
- */
+/** Writes the checkpoint of a version, and returns its path. @throws StoreError */
 export async function saveCheckpoint(
   folder: string,
   theta: Vector,
   layout: Layout,
   metadata: CheckpointMetadata,
-  keep: number,
-  every = 1,
 ): Promise<string> {
   const path = versionPath(folder, metadata.version)
   await writeCheckpoint(path, theta, layout, metadata)
-  await pruneCheckpoints(folder, keep, every, metadata.version)
   return path
 }
 
 /**
- * Removes all checkpoints except the newest `keep`, the best, those with which the run has finished, and the `spared` versions.
+ * Removes all checkpoints except those that `retention` keeps, the best, the marked ones and the `spared` versions.
  *
  * @throws StoreError
  */
 export async function pruneCheckpoints(
   folder: string,
-  keep: number,
-  every: number,
+  retention: Retention,
   ...spared: number[]
 ): Promise<void> {
   const best = await markedBest(folder)
   const kept = [...spared, ...(best === null ? [] : [best.version]), ...(await finishedVersions(folder))]
-  await keepNewestVersions(folder, keep, every, kept)
+  await keepVersions(folder, (versions) => [...kept, ...keptVersions(versions, retention)])
 }
 
 async function writeCheckpoint(

@@ -20,6 +20,7 @@ import { type MetadataSource, metadataOf } from './checkpoint-metadata.js'
 import { type CheckpointMetadata, pruneCheckpoints, saveApart, saveCheckpoint } from './checkpoints.js'
 import { customModelAmong, saveCustomModel } from './custom-model.js'
 import { keepBase } from './frozen-base.js'
+import { retentionOf } from './thinning.js'
 
 export interface CheckpointedRun extends MetadataSource {
   readonly folder: string
@@ -41,18 +42,19 @@ export async function writeCheckpoint(
   loss: number | null,
   firstLoss: number | null = null,
 ): Promise<string> {
-  const { genesis, figures, folder } = run
-  const { keep, everyVersions } = genesis.run.checkpoints
   const metadata = { ...metadataOf(run, version, loss, firstLoss), progress: run.progress?.() }
-  const path = await saveCheckpoint(folder, theta, figures.model.layout, metadata, keep, everyVersions)
+  const path = await saveCheckpoint(run.folder, theta, run.figures.model.layout, metadata)
+  await pruneCheckpointsOf(run, version)
   await saveModelFiles(run)
   return path
 }
 
 /** Removes the checkpoints that `run.checkpoints` does not keep. @throws StoreError */
-export function pruneCheckpointsOf({ genesis, folder }: CheckpointedRun): Promise<void> {
-  const { keep, everyVersions } = genesis.run.checkpoints
-  return pruneCheckpoints(folder, keep, everyVersions)
+export function pruneCheckpointsOf(
+  { genesis, figures, folder }: CheckpointedRun,
+  ...spared: Version[]
+): Promise<void> {
+  return pruneCheckpoints(folder, retentionOf(genesis.run, figures.model.layout.size), ...spared)
 }
 
 /** Saves a model that a peer has trained without a leader and that the run has not merged yet. @throws StoreError */

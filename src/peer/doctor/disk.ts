@@ -9,6 +9,7 @@ import { isLarge, statesKept, thetasKept } from '../../protocol/outer/memory.js'
 import { optimizerIn } from '../../protocol/outer/optimizer.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { codecsOf } from '../../protocol/vectors/codec.js'
+import { retentionOf } from '../checkpoints/thinning.js'
 import { errorCode } from '../store/store-error.js'
 import type { Problem } from './facts.js'
 
@@ -29,8 +30,9 @@ export function storedBy(
   const values = Math.ceil(parameters / fragmentCount(run))
   const payload = Math.max(...[...codecsOf(run.compression).values()].map((one) => one.encodedBytes(values)))
   const rounds = 2 + run.roundsAhead
-  // Besides the newest ones, the best and the next.
-  const checkpoints = run.checkpoints.keep + 2
+  const { keep, older } = retentionOf(run, parameters)
+  // Besides those, the best and the next.
+  const checkpoints = keep + older + 2
   // They are kept since the previous snapshot. Each takes two entries: its assignment and its verdict.
   const { everyVersions } = run.checkpoints
   const unsaved = Math.min(maxUnsaved.contributions, (maxUnsaved.share * snapshot) / payload)

@@ -59,7 +59,7 @@ export async function trimStage(folder: string, stage: string): Promise<void> {
   const kept = [genesis, checkpoints, events, history, ...peersIn(folder).map(({ replica }) => replica)]
   for (const file of filesOfStage(folder))
     if (!kept.includes(join(folder, file))) rmSync(join(stage, file), { recursive: true, force: true })
-  await pruneCheckpoints(runPaths(stage).checkpoints, 1, 1)
+  await pruneCheckpoints(runPaths(stage).checkpoints, { keep: 1, older: 0, everyVersions: 1 })
 }
 
 /** Brings back the previous stage if the next one never began, as after an error in the new data or a crash. */

@@ -17,7 +17,7 @@ import {
 import { fetchedVectors, readBetween } from './safetensors-file.js'
 import { openSealed, writeSealed } from './sealed.js'
 import { errorCode, StoreError, storeError } from './store-error.js'
-import { ensureFolder, keepNewestVersions, listVersions, versionPath } from './versioned-files.js'
+import { ensureFolder, keepVersions, listVersions, versionPath } from './versioned-files.js'
 
 /** The newest snapshot, and the previous one in case the newest is damaged. */
 const kept = 2
@@ -42,7 +42,7 @@ export async function saveSnapshot(folder: string, snapshot: StorableSnapshot): 
   await sweepTemporary(folder)
   const path = versionPath(folder, snapshot.ledger.version)
   await writeSealed(path, tensorsOf(snapshot), metadataOf(snapshot))
-  await keepNewestVersions(folder, kept, 1, [snapshot.ledger.version])
+  await keepVersions(folder, (versions) => [snapshot.ledger.version, ...versions.slice(0, kept)])
 }
 
 /**

@@ -1,4 +1,4 @@
-// Files in one folder numbered by version, `version-000012.safetensors`: naming, listing, keeping the newest.
+// Files in one folder numbered by version, `version-000012.safetensors`: naming, listing, pruning.
 
 import { mkdir, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -37,24 +37,18 @@ export async function namesIn(folder: string): Promise<string[]> {
 }
 
 /**
- * Removes all but the newest `keep`. Apart from the newest, versions that are not a multiple of `every` go
- * first.
+ * Removes the files of all versions but the chosen ones.
  *
- * @param spared versions that stay in addition
+ * @param choose gets the versions in the folder, newest first
  * @throws StoreError
  */
-export async function keepNewestVersions(
+export async function keepVersions(
   folder: string,
-  keep: number,
-  every = 1,
-  spared: readonly number[] = [],
+  choose: (versions: readonly number[]) => readonly number[],
 ): Promise<void> {
-  const [newest, ...older] = await listVersions(folder)
-  const kept = [newest, ...older.filter(({ version }) => version % every === 0)].slice(0, keep)
-  for (const file of older) {
-    if (kept.includes(file) || spared.includes(file.version)) continue
-    await removeFenced(file.path)
-  }
+  const files = await listVersions(folder)
+  const kept = choose(files.map(({ version }) => version))
+  for (const { version, path } of files) if (!kept.includes(version)) await removeFenced(path)
 }
 
 /** Creates a folder and any missing parents, for their owner alone. @throws StoreError */

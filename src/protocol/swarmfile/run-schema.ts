@@ -86,6 +86,13 @@ const checkpointSchema = z.strictObject({
     .default(12)
     .describe('Save a checkpoint at versions divisible by this number, and at the end.'),
   keep: count.default(3).describe('Number of most recent checkpoints to keep.'),
+  older: z
+    .int()
+    .nonnegative()
+    .optional()
+    .describe(
+      'Number of checkpoints to keep besides those, which lie further apart the older they are. By default as many as fit in 10 GB, from 1 to 8.',
+    ),
 })
 
 const compressionSchema = z.strictObject({

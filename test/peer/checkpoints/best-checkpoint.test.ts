@@ -38,15 +38,17 @@ describe('The checkpoint of the best version', () => {
   })
   afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
+  const prune = (...spared: number[]) =>
+    pruneCheckpoints(folder, { keep: 1, older: 0, everyVersions: 1 }, ...spared)
   const newCheckpointer = (isBestResult = true) =>
     new Checkpointer({
       ...{ folder, isBestResult, lossOf: () => null, firstLoss: () => null },
       write: (version, theta, loss, firstLoss) => {
         written.push(version)
         const metadata = { ...described, version, loss, ...(firstLoss !== null && { firstLoss }) }
-        return saveCheckpoint(folder, theta, layout, metadata, 1)
+        return saveCheckpoint(folder, theta, layout, metadata).finally(() => prune(version))
       },
-      prune: () => pruneCheckpoints(folder, 1, 1),
+      prune,
       report: (report) => reports.push(report),
     })
   const keepBest = (

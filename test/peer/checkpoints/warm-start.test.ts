@@ -33,7 +33,7 @@ const theta = initial(3)
 const places: Readonly<Record<string, (folder: string) => Promise<string>>> = {
   'a run folder': async (folder) => {
     const metadata = { run: 'x', version: 1, model: { ...choice, vocabulary }, tokenizer: 'byte', loss: null }
-    await saveCheckpoint(runPaths(folder).checkpoints, theta, layout, metadata, 1)
+    await saveCheckpoint(runPaths(folder).checkpoints, theta, layout, metadata)
     return folder
   },
   'a folder for transformers': async (folder) => {
@@ -55,7 +55,7 @@ describe('A run that starts from a custom model', () => {
       const model = { ...portableModel(own), vocabulary }
       const metadata = { run: 'x', version: 1, model, tokenizer: 'byte', loss: null }
       const parameters = architecture.initial(3)
-      await saveCheckpoint(runPaths(folder).checkpoints, parameters, architecture.layout, metadata, 1)
+      await saveCheckpoint(runPaths(folder).checkpoints, parameters, architecture.layout, metadata)
       const tokens = { vocabulary, train: new Uint16Array(), heldOut: new Uint16Array() }
       const run = runSchema.parse({ model: own, warmStart: folder })
       const started = warmStartDigest(run, { tokens, tokenizer: await openTokenizer('byte') })
@@ -83,7 +83,7 @@ describe('A fine-tune of a fine-tune', () => {
         }
         const model = { ...llama, vocabulary }
         const metadata = { run: 'x', version: 1, model, tokenizer: 'byte', loss: null, origin }
-        await saveCheckpoint(runPaths(folder).checkpoints, initial(3), layout, metadata, 1)
+        await saveCheckpoint(runPaths(folder).checkpoints, initial(3), layout, metadata)
         const set = await warmStartAssignments(folder, { document: openSwarmFile('finetune'), set: [] })
         return readSwarmFile('finetune', set).run.model.context
       }
@@ -182,7 +182,7 @@ describe('The initial model of a warm start', () => {
           loss: null,
           origin,
         }
-        await saveCheckpoint(runPaths(folder).checkpoints, values, layout, metadata, 1)
+        await saveCheckpoint(runPaths(folder).checkpoints, values, layout, metadata)
         return (await warmStartOf(run, { tokens, tokenizer: null, manifest })).nothingToForget
       }
       const trained = theta.map((value) => 0.9 * value)

@@ -9,6 +9,7 @@ import {
   type CheckpointMetadata,
   latestCheckpoint,
   loadCheckpoint,
+  pruneCheckpoints,
   saveCheckpoint,
 } from '../../../src/peer/checkpoints/checkpoints.js'
 import { encodeSafetensors } from '../../../src/peer/store/safetensors.js'
@@ -44,7 +45,7 @@ describe('A checkpoint', () => {
   it('returns its parameters and metadata', () =>
     withFolder(async (folder) => {
       const theta = ramp(layout.size)
-      const path = await saveCheckpoint(folder, theta, layout, metadata(12), 3)
+      const path = await saveCheckpoint(folder, theta, layout, metadata(12))
       assert.equal(path, join(folder, 'version-000012.safetensors'))
       const loaded = await loadCheckpoint(path, (found) => {
         assert.deepEqual(found, metadata(12))
@@ -55,7 +56,7 @@ describe('A checkpoint', () => {
 
   it('keeps a missing loss missing', () =>
     withFolder(async (folder) => {
-      const path = await saveCheckpoint(folder, ramp(15), layout, { ...metadata(1), loss: null }, 3)
+      const path = await saveCheckpoint(folder, ramp(15), layout, { ...metadata(1), loss: null })
       assert.equal((await loadCheckpoint(path, () => layout)).metadata?.loss, null)
     }))
 
@@ -64,8 +65,9 @@ describe('A checkpoint', () => {
       const checkpoints = join(folder, 'checkpoints')
       assert.equal(await latestCheckpoint(checkpoints), null)
       for (const version of [8, 9, 10, 1_000_000]) {
-        await saveCheckpoint(checkpoints, ramp(15), layout, metadata(version), 2)
+        await saveCheckpoint(checkpoints, ramp(15), layout, metadata(version))
       }
+      await pruneCheckpoints(checkpoints, { keep: 2, older: 0, everyVersions: 1 })
       assert.deepEqual((await readdir(checkpoints)).sort(), [
         'version-000010.safetensors',
         'version-1000000.safetensors',
@@ -75,7 +77,7 @@ describe('A checkpoint', () => {
 
   it('of a different model is refused, and the message says what differs', () =>
     withFolder(async (folder) => {
-      const path = await saveCheckpoint(folder, ramp(15), layout, metadata(1), 1)
+      const path = await saveCheckpoint(folder, ramp(15), layout, metadata(1))
       const as = (...specs: [string, number[]][]) =>
         loadCheckpoint(path, () => layOut(specs.map(([name, shape]) => ({ name, shape, decayed: true }))))
       await assert.rejects(as(['embedding', [4, 3]], ['gain', [3]], ['bias', [3]]), /it has no tensor bias/)
