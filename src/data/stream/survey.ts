@@ -5,20 +5,23 @@ import { sum } from '../../base/statistics.js'
 import type { TokenArray } from '../../base/tokens.js'
 import type { UserError } from '../../base/user-error.js'
 import type { SourceShare } from '../../protocol/ports/corpus-summary.js'
+import type { MixedSource } from '../../protocol/swarmfile/genesis.js'
 import { CorpusStats } from '../corpus/stats.js'
 import { MissingColumn } from '../data-error.js'
 import { withoutText } from '../formats/documents.js'
 import { joined } from '../tokenizers/tokenize.js'
 import type { FileList, ListedSource } from './file-list.js'
-import { type HeldOut, heldOutOf, type MeasuredWindow, measuredPart, validationTokens } from './held-out.js'
+import { heldOutOf, type MeasuredWindow, measuredPart, validationTokens } from './held-out.js'
 import { hashOf, type Piece, tokensOfPieces, usualBytesPerToken } from './pieces.js'
 import { lengthOf } from './sections.js'
+import { namesOf } from './source-names.js'
 import { type FoundSource, SourceSampler, type SurveyOptions } from './source-sampler.js'
 import { bytesIn, type Window, windowCount, type Yield } from './windows.js'
 
 export interface Survey {
   readonly list: FileList
   readonly heldOut: TokenArray
+  readonly sources: readonly MixedSource[]
   /** An even sample of the training files of the first source. */
   readonly sample: TokenArray
   readonly shares: readonly SourceShare[]
@@ -42,11 +45,18 @@ export async function surveyDataset(
   for (const source of sources)
     surveys.push(await surveySource(source, source.weight / total, options, found))
   const { seed, shards, isApart } = options
-  const measured = ({ held, listed }: { held: HeldOut; listed: ListedSource }) =>
-    isApart ? held.tokens : measuredPart(held, listed.share)
+  const measured = surveys.map(({ held }) =>
+    joined(isApart ? held.tokens : measuredPart(held, 1 / sources.length)),
+  )
+  const names = namesOf(sources.map(({ corpus }) => corpus))
   return {
     list: { seed, shards, sources: surveys.map(({ listed }) => listed) },
-    heldOut: joined(surveys.flatMap(measured)),
+    heldOut: joined(measured),
+    sources: surveys.map(({ listed: { share } }, i) => ({
+      name: names[i],
+      share,
+      heldOutTokens: measured[i].length,
+    })),
     sample: surveys[0].sample,
     shares: surveys.map(({ shares }) => shares),
     found,

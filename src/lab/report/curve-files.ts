@@ -11,11 +11,14 @@ import type { Subject } from './subjects.js'
 import { eventFile } from './tensorboard.js'
 
 export function csvOf(subjects: readonly Subject[]): string {
-  const fields = ['run', 'seed', 'version', 'seconds', 'steps', 'tokens', ...metricNames]
+  const points = subjects.flatMap(({ curves }) => curves.flatMap((ofSeed) => ofSeed.points))
+  const metrics = new Set([...metricNames, ...points.flatMap((point) => Object.keys(point.metrics))])
+  const fields = ['run', 'seed', 'version', 'seconds', 'steps', 'tokens', ...metrics]
   const data = subjects.flatMap(({ name, row, curves }) =>
     curves.flatMap(({ points }, at) =>
       points.map((point) => ({
         ...point,
+        ...point.metrics,
         run: clean(name),
         seed: row.seeds[at],
         steps: Math.round(point.updates),

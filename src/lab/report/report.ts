@@ -3,6 +3,7 @@
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
+import { sourceMetric } from '../../peer/history/tensorboard-format.js'
 import { writeFileAtomically } from '../../peer/store/atomic.js'
 import { writeOutput } from '../../peer/store/output.js'
 import { type Amount, amounts } from '../experiments/curve.js'
@@ -100,6 +101,7 @@ function chartsOf(subjects: readonly Subject[]): readonly Chart[] {
   return [
     ...(speedups.length > 0 ? [speedupChart(speedups)] : []),
     ...amounts.filter((amount) => amount !== 'bytes' || knowsBytes).map(lossBy),
+    ...(subjects.some(({ curves }) => curves[0].sources.length > 0) ? [sourceChart(subjects)] : []),
     ...(isOwnAccount ? [] : [stalenessChart(each(({ rounds }) => stalenessShares(rounds)))]),
     ...subjects.flatMap(({ rounds, row }, at) => {
       const { method, panel } = words[at]
@@ -112,6 +114,20 @@ function chartsOf(subjects: readonly Subject[]): readonly Chart[] {
       topologyChart(topology, all.length > 1 ? at + 1 : null),
     ),
   ]
+}
+
+/** A panel for each subject, with the losses of its first seed. */
+function sourceChart(subjects: readonly Subject[]): Chart {
+  const lines = subjects.flatMap(({ name, curves: [{ sources, points }] }) =>
+    sources.map((source) => ({
+      ...{ method: source, panel: name },
+      of: points.flatMap(({ tokens: x, metrics }) => {
+        const mean = metrics[sourceMetric(source)]
+        return mean === undefined ? [] : { x, mean, low: mean, high: mean }
+      }),
+    })),
+  )
+  return { ...lossChart(lines, 'tokens'), name: 'loss-by-source', title: 'Validation loss of each source' }
 }
 
 /** One subject for each distribution of peers over clusters. */

@@ -68,7 +68,12 @@ export async function loadDataset(
   if (!isPacked) for (const look of looks) listener.found?.(look)
   if (surveyed === undefined) return dataset
   const { manifest, stream } = newStream(run, surveyed, dataset.manifest, listener)
-  return { ...dataset, tokens: { ...dataset.tokens, stream: stream.feed }, manifest, stream }
+  return {
+    ...dataset,
+    tokens: { ...dataset.tokens, stream: stream.feed, sources: manifest.stream.sources },
+    manifest,
+    stream,
+  }
 }
 
 async function readDataset(

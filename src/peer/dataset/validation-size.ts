@@ -1,7 +1,6 @@
 // Counts how much of the validation set each validation of a run measures.
 import { openSplit } from '../../base/node/token-file.js'
 import { sum } from '../../base/statistics.js'
-import { heldOutRows } from '../../protocol/inner/batches.js'
 import { createDataLoader } from '../../protocol/inner/reading.js'
 import { recordCount } from '../../protocol/inner/sample-records.js'
 import type { ValidationSize } from '../../protocol/ports/corpus-summary.js'
@@ -16,12 +15,11 @@ export function validationSize(
 ): ValidationSize | undefined {
   const { heldOut, packing, sample } = tokens
   if (isUnread || heldOut.length === 0) return undefined
+  const batches = () =>
+    createDataLoader(openSplit(tokens), rowLength).heldOut(inner.batch, validation.batches)
   if (packing !== undefined) {
-    const batches = createDataLoader(openSplit(tokens), rowLength).heldOut(inner.batch, validation.batches)
-    const counts = Array.from(
-      { length: batches.count },
-      (_, at) => batches.conversationsAt!(at).flat().length,
-    )
+    const { count, conversationsAt } = batches()
+    const counts = Array.from({ length: count }, (_, at) => conversationsAt!(at).flat().length)
     return { measured: sum(counts), of: packing.heldOut, unit: 'conversations' }
   }
   const isOfSamples = sample !== undefined && heldOut instanceof Uint16Array
@@ -29,6 +27,7 @@ export function validationSize(
     ? recordCount(heldOut, rowLength)
     : Math.floor((heldOut.length - 1) / (rowLength - 1))
   if (of === 0) return undefined
-  const { count, rowsIn } = heldOutRows(of, inner.batch, validation.batches)
-  return { measured: count * rowsIn(0), of, unit: isOfSamples ? 'samples' : 'sequences' }
+  const { count, at } = batches()
+  const measured = sum(Array.from({ length: count }, (_, index) => at(index).length / rowLength))
+  return { measured, of, unit: isOfSamples ? 'samples' : 'sequences' }
 }

@@ -35,6 +35,12 @@ export function metricEvents(
   })
 }
 
+export const sourceMetric = (source: string): string => `validation_loss_${source}`
+
+/** The validation losses of a mixture's sources as metrics. */
+export const sourceMetrics = (sources: Readonly<Record<string, number>> = {}): Record<string, number> =>
+  Object.fromEntries(Object.entries(sources).map(([name, loss]) => [sourceMetric(name), loss]))
+
 function framed(event: BinaryWriter): Uint8Array {
   const message = event.finish()
   const length = new BinaryWriter().fixed64(message.length).finish()

@@ -77,7 +77,7 @@ export interface ExecutorParts {
   readonly evaluate: (
     theta: Vector,
     batches?: number,
-  ) => Promise<Pick<Evaluation, 'loss' | 'accuracy'> & { readonly exact?: ExactMatch }>
+  ) => Promise<Pick<Evaluation, 'loss' | 'accuracy' | 'sources'> & { readonly exact?: ExactMatch }>
   /** Computes version 0, for a validator that joined later. Set if the peer's setup has `knowsInitialModel`. */
   readonly initialModel?: () => Promise<Vector>
   /** Closes this peer's account of its time, and returns its totals. */
@@ -275,7 +275,7 @@ export class Executor {
       const theta = (await held) ?? (version === 0 ? await this.parts.initialModel?.() : undefined)
       if (theta === undefined) throw new Error('this peer no longer has it')
       await whileKept(theta, async () => {
-        const { loss, accuracy, exact } = await evaluate(theta)
+        const { loss, accuracy, exact, sources } = await evaluate(theta)
         if (!Number.isFinite(loss)) throw new Error(`the loss is ${loss}`)
         best.validated(version, theta, () =>
           dispatch({
@@ -284,6 +284,7 @@ export class Executor {
             loss,
             ...(accuracy !== undefined && { accuracy }),
             ...(exact && { exact }),
+            ...(sources && { sources }),
           }),
         )
       })

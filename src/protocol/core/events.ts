@@ -160,6 +160,7 @@ export type NewEvent =
       readonly loss: number
       readonly accuracy?: number
       readonly exact?: ExactMatch
+      readonly sources?: Readonly<Record<string, number>>
     }
   | { readonly type: 'validation-failed'; readonly version: Version; readonly reason: string }
   /** This peer's addresses have changed. */

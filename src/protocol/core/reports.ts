@@ -336,6 +336,8 @@ export type Report =
       /** Share of held-out samples that were classified correctly, if the data has classes. */
       readonly accuracy?: number
       readonly exact?: ExactMatch
+      /** The loss on each source of a mixture. `loss` is their mean, weighted by their shares. */
+      readonly sources?: Readonly<Record<string, number>>
       /** The steps and tokens of all workers up to this version, if they are known. */
       readonly steps?: number
       readonly tokens?: number

@@ -6,6 +6,7 @@
 import { hash32, permute, stream, uniform } from '../../base/random.js'
 import type { TokenArray, Tokens } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
+import type { MixedSource } from '../swarmfile/genesis.js'
 import type { Interval } from './round-plan.js'
 
 /** A contiguous part of the training data. */
@@ -103,6 +104,8 @@ export interface Batches {
   at(index: number): Int32Array
   /** Returns the conversations in each row of a batch. Only datasets of conversations have this method. */
   conversationsAt?(index: number): readonly (readonly TokenArray[])[]
+  /** In a mixture, the source that a batch comes from. */
+  sourceAt?(index: number): MixedSource
 }
 
 /** The fraction of a batch that one worker reads in a step when workers split the batch. */
@@ -182,4 +185,28 @@ export function heldOutBatches(tokens: Tokens, batch: number, context: number, b
     return ids_BT1
   }
   return { count, at }
+}
+
+/**
+ * Divides the validation batches evenly among the sources of a mixture, so that a source's loss does not depend on its
+ * weight. A source that holds out less than one sequence gets none.
+ */
+export function batchesBySource(
+  tokens: Tokens,
+  sources: readonly MixedSource[],
+  batch: number,
+  context: number,
+  batches: number,
+): Batches {
+  const each = batches === allBatches ? batches : Math.ceil(batches / sources.length)
+  let end = 0
+  const all = sources.flatMap((source) => {
+    end += source.heldOutTokens
+    const own = tokens.subarray(end - source.heldOutTokens, end)
+    if (own.length <= context) return []
+    const { count, at } = heldOutBatches(own, batch, context, each)
+    return Array.from({ length: count }, (_, index) => ({ source, read: () => at(index) }))
+  })
+  if (all.length === 0) return heldOutBatches(tokens, batch, context, batches)
+  return { count: all.length, at: (index) => all[index].read(), sourceAt: (index) => all[index].source }
 }

@@ -29,8 +29,8 @@ export function withDocumentMask(data: DataLoader, context: number, endToken: nu
     batch: (...step) => pack(data.batch(...step)),
     conversations: (...step) => split(data.batch(...step)),
     heldOut: (...which) => {
-      const { count, at } = data.heldOut(...which)
-      return { count, at: (index) => pack(at(index)), conversationsAt: (index) => split(at(index)) }
+      const { at, ...held } = data.heldOut(...which)
+      return { ...held, at: (index) => pack(at(index)), conversationsAt: (index) => split(at(index)) }
     },
   }
 }

@@ -4,14 +4,22 @@ import { hash32, permute, stream } from '../../base/random.js'
 import type { Tokens } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import type { TokenSplit } from '../ports/trainer.js'
-import { batchOf, type DataLoader, heldOutBatches, heldOutRows, shardAt, shardSizes } from './batches.js'
+import {
+  batchesBySource,
+  batchOf,
+  type DataLoader,
+  heldOutBatches,
+  heldOutRows,
+  shardAt,
+  shardSizes,
+} from './batches.js'
 import { readConversations } from './conversation-reading.js'
 import { recordAt, recordCount } from './sample-records.js'
 import type { StreamedRows } from './streamed-rows.js'
 
 type Parts<Kind> = Readonly<Record<'train' | 'heldOut', Kind>>
 /** A corpus that is open for reading. */
-export type ReadableSplit = Parts<Tokens> & Pick<TokenSplit, 'sample' | 'packing' | 'skipped'>
+export type ReadableSplit = Parts<Tokens> & Pick<TokenSplit, 'sample' | 'packing' | 'skipped' | 'sources'>
 
 /**
  * Chooses the data loader that suits the dataset.
@@ -19,14 +27,14 @@ export type ReadableSplit = Parts<Tokens> & Pick<TokenSplit, 'sample' | 'packing
  * @param rowLength the number of integers in a row: its tokens for text, or a sample's values plus its class
  */
 export function createDataLoader(
-  { sample, packing, skipped, ...parts }: ReadableSplit,
+  { sample, packing, ...parts }: ReadableSplit,
   rowLength: number,
   promptDropout?: number,
   streamedRow?: StreamedRows['row'],
 ): DataLoader {
   if (packing !== undefined)
     return readConversations(parts.train, parts.heldOut, packing, promptDropout, streamedRow)
-  if (sample === undefined) return readText(parts, rowLength - 1, skipped)
+  if (sample === undefined) return readText(parts, rowLength - 1)
   const { train, heldOut } = parts
   // Sample records are views of memory, so they cannot come from a file.
   if (train instanceof Uint16Array && heldOut instanceof Uint16Array)
@@ -35,17 +43,16 @@ export function createDataLoader(
 }
 
 /** Reads plain text in rows of `context + 1` tokens, of which all but the first are targets. */
-function readText(
-  { train, heldOut }: Parts<Tokens>,
-  context: number,
-  skipped: readonly number[] = [],
-): DataLoader {
+function readText({ train, heldOut, skipped = [], sources }: ReadableSplit, context: number): DataLoader {
   return {
     shardSizes: (shards) => shardSizes(train.length, shards, context),
     batch: (rows, shard, shards, position, seed) => {
       return batchOf(train, shard, shards, rows, context, position, seed, (skipped[shard] ?? 0) / context)
     },
-    heldOut: (rows, batches) => heldOutBatches(heldOut, rows, context, batches),
+    heldOut: (rows, batches) =>
+      sources === undefined
+        ? heldOutBatches(heldOut, rows, context, batches)
+        : batchesBySource(heldOut, sources, rows, context, batches),
   }
 }
 

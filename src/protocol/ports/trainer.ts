@@ -8,7 +8,7 @@ import type { ReplaySetup } from '../inner/replay.js'
 import type { RoundPlan } from '../inner/round-plan.js'
 import type { TokenStream } from '../inner/token-stream.js'
 import type { AdapterConfig } from '../swarmfile/adapter-schema.js'
-import type { Packing } from '../swarmfile/genesis.js'
+import type { MixedSource, Packing } from '../swarmfile/genesis.js'
 import type { InnerConfig } from '../swarmfile/inner-schema.js'
 import type { ModelChoice } from '../swarmfile/model-schema.js'
 import type { GroupSupport, GroupTurn, JudgeStep, MeetingReply, MeetingRequest } from './group.js'
@@ -36,6 +36,8 @@ export interface TokenSplit {
   readonly skipped?: readonly number[]
   /** Set if the training tokens are streamed. `train` then only has a length, that of an epoch. */
   readonly stream?: TokenStream
+  /** Set for a mixture, whose sources are validated one by one. */
+  readonly sources?: readonly MixedSource[]
 }
 
 export interface SplitInMemory<Kind extends TokenArray = TokenArray> extends TokenSplit {
@@ -259,6 +261,8 @@ export interface Evaluation {
   readonly accuracy?: number
   /** Which answers greedy decoding gets exactly right, if there are conversations. */
   readonly answers?: JudgedAnswers
+  /** The loss on each source of a mixture. `loss` is then their mean, weighted by their shares. */
+  readonly sources?: Readonly<Record<string, number>>
 }
 
 /** How the next token is sampled from the model's predictions. */

@@ -38,6 +38,12 @@ const packingSchema = z.strictObject({
     ),
 })
 
+const mixedSourceSchema = z.strictObject({
+  name: z.string().describe('The last part of its path or address.'),
+  share: z.number().positive().describe('Its share of the training tokens.'),
+  heldOutTokens: z.int().nonnegative(),
+})
+
 /** Identifies the corpus by content, as machines may keep it under different paths. */
 const dataManifestSchema = z.strictObject({
   content: contentSchema.describe(
@@ -57,6 +63,10 @@ const dataManifestSchema = z.strictObject({
       heldOut: contentSchema.describe('Hash of the held-out token ids.'),
       blockTokens: count.describe('Rows of the blocks in which shards are read, times the context length.'),
       tokens: count.describe('Estimated number of training tokens in all files.'),
+      sources: z
+        .array(mixedSourceSchema)
+        .optional()
+        .describe('Set for a mixture, in the order of the validation set.'),
     })
     .optional()
     .describe('Set if the dataset is streamed. `content` is then the hash of the list of its files.'),
@@ -177,6 +187,7 @@ const genesisSchema = z.strictObject({
   nonce: z.string().min(1),
 })
 
+export type MixedSource = z.infer<typeof mixedSourceSchema>
 export type Packing = z.infer<typeof packingSchema>
 export type DataManifest = z.infer<typeof dataManifestSchema>
 export type Genesis = z.infer<typeof genesisSchema>

@@ -78,6 +78,7 @@ const fields = {
     perplexity: nullable,
     accuracy: optional,
     exact,
+    sources: totals.optional(),
     steps: optional,
     tokens: optional,
   },

@@ -1,10 +1,12 @@
 // Measures a model on held-out batches or on given texts, with any engine.
+import { sum } from '../../base/statistics.js'
 import { asStart, type TokenArray } from '../../base/tokens.js'
 import type { Batches } from '../../protocol/inner/batches.js'
 import { packIntoRows, sequencesIn, tokensOfSequence } from '../../protocol/inner/conversations.js'
 import { scoreAnswers, type WrongAnswer } from '../../protocol/inner/exact-match.js'
 import { packedRow, paddedRow } from '../../protocol/inner/packed-row.js'
 import type { Evaluation } from '../../protocol/ports/trainer.js'
+import type { MixedSource } from '../../protocol/swarmfile/genesis.js'
 import type { Architecture, RowShape } from '../model/architecture.js'
 import type { Measures } from './engine.js'
 import { meansWith, predictedOf } from './memory/micro-batches.js'
@@ -18,21 +20,29 @@ export async function measure(
   onShare: (done: number) => void,
   evaluate: Evaluate,
 ): Promise<Evaluation> {
-  let means: Measures = { loss: 0 }
-  let predicted = 0
+  const bySource = new Map<MixedSource | undefined, { means: Measures; predicted: number }>()
   const answers = { count: 0, wrong: [] as WrongAnswer[] }
   for (let batch = 0; batch < held.count; batch++) {
     const tokens = held.at(batch)
     const own = predictedOf(tokens, shape)
-    predicted += own
     const measured = await evaluate(tokens)
-    means = meansWith(means, measured, predicted === 0 ? 0 : own / predicted)
+    const sums = bySource.getOrInsert(held.sourceAt?.(batch), { means: { loss: 0 }, predicted: 0 })
+    sums.predicted += own
+    sums.means = meansWith(sums.means, measured, sums.predicted === 0 ? 0 : own / sums.predicted)
     const judged = scoreAnswers(held.conversationsAt?.(batch).flat() ?? [], measured.likeliest ?? [])
     answers.count += judged.count
     answers.wrong.push(...judged.wrong)
     onShare((batch + 1) / held.count)
   }
-  return { ...means, tokens: predicted, ...(answers.count > 0 && { answers }) }
+  const tokens = sum([...bySource.values()].map(({ predicted }) => predicted))
+  const sources = [...bySource].flatMap(([source, { means }]) => (source ? { ...source, ...means } : []))
+  if (sources.length === 0)
+    return { loss: 0, ...bySource.get(undefined)?.means, tokens, ...(answers.count > 0 && { answers }) }
+  return {
+    loss: sum(sources.map(({ share, loss }) => share * loss)) / sum(sources.map(({ share }) => share)),
+    tokens,
+    sources: Object.fromEntries(sources.map(({ name, loss }) => [name, loss])),
+  }
 }
 
 /**

@@ -53,6 +53,10 @@ export const speed = (steps: number): string =>
 
 /** In nats per token. */
 export const loss = (nats: number): string => nats.toFixed(3)
+export const sourceLosses = (sources: Readonly<Record<string, number>>): string =>
+  Object.entries(sources)
+    .map(([name, nats]) => `${name} ${loss(nats)}`)
+    .join(', ')
 export const percent = (share: number): string => `${Math.round(share * 100)} %`
 const perplexityOf = (nats: number): number => Math.exp(nats)
 export const perplexity = (value: number): string =>

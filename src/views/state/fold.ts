@@ -174,7 +174,7 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
     }
     case 'validated':
       // A loss of NaN is recorded as null.
-      return record.loss === null ? state : { ...state, validation: withPoint(state.validation, record) }
+      return record.loss === null ? state : withValidation(state, record)
     case 'text': {
       const part = neverTrainedOf(record)
       return part === null
@@ -204,6 +204,14 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
       // Also records of unknown types, which come from newer peers.
       return state
   }
+}
+
+function withValidation(state: SwarmState, record: RecordOf<'validated'>): SwarmState {
+  const sources = Object.entries(record.sources ?? {}).reduce((all, [name, loss]) => {
+    const before = all.find((source) => source.name === name)?.losses ?? []
+    return withNamed(all, { name, losses: withPoint(before, { version: record.version, loss }) })
+  }, state.sources)
+  return { ...state, validation: withPoint(state.validation, record), sources }
 }
 
 /** Every replica reports every choice, and one that is behind does so after others have reported the next. */
@@ -292,7 +300,7 @@ function placed(peer: PeerView, rows: readonly ClusterRow[]): PeerView {
 }
 
 /** Replaces the one with the same name, or appends a new one. */
-function withNamed(all: readonly PeerView[], one: PeerView): readonly PeerView[] {
+function withNamed<One extends { readonly name: string }>(all: readonly One[], one: One): readonly One[] {
   const at = all.findIndex(({ name }) => name === one.name)
   return at < 0 ? [...all, one] : all.with(at, one)
 }

@@ -64,6 +64,8 @@ export interface SwarmState {
   /** Number of faults made on purpose. */
   readonly faults: number
   readonly validation: readonly LossPoint[]
+  /** The validation losses of each source of a mixture. */
+  readonly sources: readonly { readonly name: string; readonly losses: readonly LossPoint[] }[]
   readonly training: readonly LossPoint[]
   /** Whether this view has seen a version being made. */
   readonly hasBegun: boolean
@@ -115,6 +117,7 @@ export function unseenSwarm(
     nextVoters: null,
     faults: 0,
     validation: [],
+    sources: [],
     training: [],
     hasBegun: false,
     times: null,

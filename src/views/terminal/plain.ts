@@ -22,7 +22,7 @@ import {
 } from '../format/format.js'
 import { JoinHints } from '../format/join-hints.js'
 import { modelFacts } from '../format/model-text.js'
-import { countsText, several } from '../format/numbers.js'
+import { countsText, several, sourceLosses } from '../format/numbers.js'
 import { preparation } from '../format/preparation.js'
 import { batchShareText, recipeText, sharingTexts } from '../format/recipe-text.js'
 import { awaitedText, siteText } from '../format/sites-text.js'
@@ -227,14 +227,14 @@ export class PlainView implements View {
     return measured.length === 0 ? null : `sites: ${measured.map(siteText).join('; ')}`
   }
 
-  #validationLine(at: LossPoint): string | null {
+  #validationLine(at: LossPoint & { readonly sources?: Readonly<Record<string, number>> }): string | null {
     const { accuracy, exact } = at
     const counts =
       exact !== undefined && accuracy === undefined
         ? `, exact match ${percent(exact.right / exact.of)}${countsText(exact, 'answers')}`
         : countsText(exact)
     const line = () =>
-      `validation at version ${at.version}: ${loss(at.loss)} ${lossUnit(at)}, ${quality(at).join(' ')}${counts}`
+      `validation at version ${at.version}: ${loss(at.loss)} ${lossUnit(at)}, ${quality(at).join(' ')}${counts}${at.sources ? ` (${sourceLosses(at.sources)})` : ''}`
     return this.#once(`validated ${at.version}`, line)
   }
 

@@ -16,7 +16,7 @@ import {
   quality,
   speed,
 } from '../format/format.js'
-import { bytesIfKnown, countsText } from '../format/numbers.js'
+import { bytesIfKnown, countsText, sourceLosses } from '../format/numbers.js'
 import { type Compared, compared, driftExample } from '../state/answers.js'
 import { isUnvalidated } from '../state/held-out.js'
 import { activityOf, type PeerView, totalBytes } from '../state/peer-view.js'
@@ -49,6 +49,7 @@ export function summaryLines(ofRun: SwarmState, options: SummaryOptions): string
   const checkpoint = state.best?.isResult ? state.best.path : state.checkpoint
   const facts = [
     ...lossFacts(state, colors),
+    ...sourceFacts(state),
     ...answerFacts(state),
     ...bestFacts(state),
     ...validationSizeFacts(state),
@@ -113,6 +114,15 @@ function lossFacts(state: SwarmState, colors: Colors): string[][] {
     ['validation loss', `${loss(before)} -> ${colors.green(loss(after))} ${unit}`],
     [measure, `${began} -> ${reached}`],
   ]
+}
+
+/** The sources of the mixture in force, which are those of the latest validation. */
+function sourceFacts({ sources, validation }: SwarmState): string[][] {
+  const latest = sources.flatMap(({ name, losses }) => {
+    const last = losses.at(-1)!
+    return last.version === validation.at(-1)?.version ? [[clean(name), last.loss] as const] : []
+  })
+  return latest.length === 0 ? [] : [['by source', sourceLosses(Object.fromEntries(latest))]]
 }
 
 function answerFacts({ answers }: SwarmState): string[][] {

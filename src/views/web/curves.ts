@@ -19,6 +19,11 @@ export function noteCurves(history: History, record: RunRecord, ms: number): voi
   const now = { ms, steps: state.steps, version: state.version, ...counted }
   const ofRun = (metric: Curve['metric'], value: number, version = now.version, exact?: Reading['exact']) =>
     addReading(history, { metric, of: 'run', name: '' }, { ...now, version, value, ...(exact && { exact }) })
+  if (record.type === 'validated')
+    for (const [name, value] of Object.entries(record.sources ?? {})) {
+      const { version, steps = now.steps } = record
+      addReading(history, { metric: 'validation loss', of: 'source', name }, { ms, steps, version, value })
+    }
   switch (record.type) {
     case 'validated':
     case 'answers':

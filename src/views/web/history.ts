@@ -17,7 +17,7 @@ export interface Reading extends Omit<PlotPoint, 'loss' | 'accuracy'> {
 
 export interface Curve {
   readonly metric: 'validation loss' | 'training loss' | 'accuracy' | 'exact match' | 'learning rate'
-  readonly of: 'run' | 'site' | 'cluster' | 'machine'
+  readonly of: 'run' | 'source' | 'site' | 'cluster' | 'machine'
   /** Empty for the run. */
   readonly name: string
   readonly points: readonly Reading[]

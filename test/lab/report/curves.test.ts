@@ -8,6 +8,6 @@ describe('The exported curves of a fine-tune', () => {
     const records = [...runRecords(12), ...endRecords()].map((record) =>
       record.type === 'validated' ? { ...record, exact: { right: 3, of: 4 } } : record,
     )
-    assert.equal(curvesOf(records, measuresOf(records)).points[0].accuracy, 0.75)
+    assert.equal(curvesOf(records, measuresOf(records)).points[0].metrics.accuracy, 0.75)
   })
 })

@@ -191,6 +191,7 @@ export function streamedDataset(
       ...(learned && { masksPrompts: true }),
       ...(packing && { packing }),
       stream: stream.feed,
+      sources: manifest.stream.sources,
     },
     tokenizer,
     manifest,

@@ -14,7 +14,7 @@ import { HasConversations } from '../../../data/stream/passages.js'
 import type { FoundSource } from '../../../data/stream/source-sampler.js'
 import { surveyDataset } from '../../../data/stream/survey.js'
 import type { Tokenizer } from '../../../data/tokenizers/tokenizer.js'
-import type { DataManifest } from '../../../protocol/swarmfile/genesis.js'
+import type { DataManifest, MixedSource } from '../../../protocol/swarmfile/genesis.js'
 import { maxSources } from '../../../protocol/swarmfile/mixture.js'
 import type { RunConfig } from '../../../protocol/swarmfile/run-schema.js'
 import { predictionsOf } from '../../../training/model/config.js'
@@ -41,6 +41,7 @@ export interface Surveyed extends Omit<ReaderSetup, 'data' | 'format'> {
   readonly heldOut: TokenArray
   /** The estimated number of training tokens in all files. */
   readonly tokens: number
+  readonly sources: readonly MixedSource[]
 }
 
 /** @returns null for conversations that need not be streamed @throws UserError */
@@ -94,14 +95,22 @@ export async function surveyedDataset(
     sources: shares,
   })
   const places = sources.map(({ corpus }) => corpus)
-  const surveyed: Surveyed = { fileList, places, times: timesOf(train), texts, heldOut, tokens }
+  const surveyed: Surveyed = {
+    fileList,
+    places,
+    times: timesOf(train),
+    texts,
+    heldOut,
+    tokens,
+    sources: survey.sources,
+  }
   return { tokens: split, tokenizer, manifest, source: data.corpus, sample, surveyed }
 }
 
 /** Opens the stream of a dataset that has been surveyed. @param known its manifest, with the size of its rows */
 export function newStream(
   { data, model }: RunConfig,
-  { heldOut, tokens, ...files }: Surveyed,
+  { heldOut, tokens, sources, ...files }: Surveyed,
   known: DataManifest,
   listener: CorpusListener,
 ) {
@@ -110,7 +119,7 @@ export function newStream(
   const inRow = packing === undefined ? context : trainTokens / packing.rows
   const rows = Math.ceil(Math.min(usualBlockTokens, tokens / data.shards / leastBlocks) / inRow)
   const stream = { heldOut: nameOfTokens([heldOut]), blockTokens: context * Math.max(2, rows), tokens }
-  const manifest = { ...known, stream }
+  const manifest = { ...known, stream: { ...stream, ...(sources.length > 1 && { sources: [...sources] }) } }
   const setup = { ...files, data, format: formatOf(manifest) }
   const threads = new ReaderThreads(setup, (message) => listener.warn(message))
   return { manifest, stream: new DatasetStream(threads, manifest, files.fileList) }

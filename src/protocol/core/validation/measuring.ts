@@ -149,7 +149,7 @@ export function validateFinishedVersion(ctx: StepContext): void {
 
 /** Records a loss that this peer has measured, and sends it to the leader. On the common set, it is the run's loss. */
 export function onValidated(ctx: StepContext, event: Extract<NewEvent, { type: 'validated' }>): void {
-  const { version, loss, accuracy, exact } = event
+  const { version, loss, accuracy, exact, sources } = event
   const record = lossReport(ctx.state, version, loss)
   const own = ctx.state.setup.self.siteDataset && { own: { version, loss } }
   change(ctx, { validation: { ...ctx.state.validation, running: null, ...own } })
@@ -159,7 +159,12 @@ export function onValidated(ctx: StepContext, event: Extract<NewEvent, { type: '
       version <= (latestLoss(ctx.state)?.version ?? -1)
     rememberLoss(ctx, version, loss)
     if (!isOutdated)
-      report(ctx, { ...record, ...(accuracy !== undefined && { accuracy }), ...(exact && { exact }) })
+      report(ctx, {
+        ...record,
+        ...(accuracy !== undefined && { accuracy }),
+        ...(exact && { exact }),
+        ...(sources && { sources }),
+      })
   }
   reportLatestLoss(ctx)
 }
@@ -167,6 +172,7 @@ export function onValidated(ctx: StepContext, event: Extract<NewEvent, { type: '
 /** The run's local steps up to a version, if this peer knows them. */
 function stepsUntil({ replica, validation }: PeerState, version: Version): number | undefined {
   if (validation.running === version) return validation.steps
+  if (replica?.ledger.version === version) return replica.ledger.steps
   return (
     replica?.computedVersions.find((one) => one.version === version)?.steps ?? (version === 0 ? 0 : undefined)
   )

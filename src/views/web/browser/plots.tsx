@@ -24,7 +24,7 @@ export function Plots({ history }: { readonly history: History }) {
         </p>
       </Part>
     )
-  const [sites, clusters, machines] = ['site', 'cluster', 'machine'].map((kind) =>
+  const [sources, sites, clusters, machines] = ['source', 'site', 'cluster', 'machine'].map((kind) =>
     all.filter(({ of }) => of === kind),
   )
   const [validation, training] = all
@@ -36,6 +36,7 @@ export function Plots({ history }: { readonly history: History }) {
   const measuring = (...metrics: Curve['metric'][]) => all.filter(({ metric }) => metrics.includes(metric))
   const others = [
     { title: 'Accuracy', curves: measuring('accuracy', 'exact match'), words: percent, marks: percent },
+    { title: 'Validation loss by source', curves: sources, words: loss },
     { title: 'Validation loss by site', curves: sites, words: loss },
     {
       title: 'Training loss by cluster',
