@@ -72,6 +72,8 @@ export interface StepRequest {
   readonly weight: number
   /** Overrides the run's learning rate. */
   readonly learningRate?: number
+  /** For a user's formulas. */
+  readonly contribution?: { readonly staleness: number; readonly steps: number }
   readonly tuned?: ApplyEntry['tuned']
   /** Whether it contributes what its worker trained by itself. */
   readonly isApart?: boolean

@@ -117,7 +117,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
    */
   apply(entry: ApplyEntry, ledger: LedgerState, payload: Uint8Array): Promise<StateDigests> {
     return this.#turns(async () => {
-      const { codec, fragment = 0, weight, learningRate, tuned, apart } = entry
+      const { codec, fragment = 0, weight, learningRate, tuned, apart, staleness, steps } = entry
       const { version } = ledger
       if (this.#held.newest !== version - 1) throw notHeld(version - 1)
       const coded = { codec, bytes: await copiedBytes(payload) }
@@ -126,6 +126,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
       const isApart = apart !== undefined
       const params = {
         ...{ version, coded, fragment, weight, learningRate, tuned, isApart, spare },
+        contribution: { staleness, steps },
         ...bases,
       }
       const transfer = [spare, coded.bytes].flatMap((array) => (array ? [array.buffer as ArrayBuffer] : []))

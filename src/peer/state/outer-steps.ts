@@ -130,6 +130,7 @@ export class OuterSteps {
     fragment: index = 0,
     weight,
     learningRate,
+    contribution,
     tuned,
     bases,
     isApart = false,
@@ -143,7 +144,7 @@ export class OuterSteps {
     const fragment = fragmentAt(vectors.length, phases.length, index)
     const { rule, scalars, phase } = optimizerFor(this.rules.outer, isApart, tuned).step(
       phases[index],
-      optionsAt(this.rules.outer, learningRate),
+      optionsAt(this.rules.outer, learningRate, contribution),
     )
     const before = vectorsOf(newest)
     const codec = codecNamed(this.codecs, coded.codec)

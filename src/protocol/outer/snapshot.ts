@@ -13,6 +13,7 @@ import { baseIn, basesOf, compensated, withBases } from './delay-compensation.js
 import { applyToFragment, fragmentCount, type WholeState, wholeOf } from './fragments.js'
 import { isLarge } from './memory.js'
 import { initialState, optimizerFor, optimizerIn } from './optimizer.js'
+import type { StepOptions } from './strategy.js'
 
 /** Settings that determine outer steps. */
 export type OuterRules = Pick<RunConfig, 'outer' | 'fragments'>
@@ -113,8 +114,12 @@ export function nextSnapshot(
 }
 
 /** @param learningRate set by the ledger for this step; defaults to that of the run */
-export function optionsAt(outer: OuterConfig, learningRate = outer.learningRate): OuterConfig {
-  return { ...outer, learningRate }
+export function optionsAt(
+  outer: OuterConfig,
+  learningRate = outer.learningRate,
+  contribution?: StepOptions['contribution'],
+): StepOptions {
+  return { ...outer, learningRate, contribution }
 }
 
 function apply(
@@ -124,8 +129,8 @@ function apply(
   g: Float32Array,
   outer: OuterConfig,
 ): WholeState {
-  const { fragment = 0, weight, learningRate, version } = entry
-  const options = optionsAt(outer, learningRate)
+  const { fragment = 0, weight, version } = entry
+  const options = optionsAt(outer, entry.learningRate, entry)
   const optimizer = optimizerFor(options, entry.apart !== undefined, entry.tuned)
   const { compensation: lambda } = options
   if (lambda === 0) return applyToFragment(state, fragment, g, weight, optimizer, options)

@@ -12,6 +12,11 @@ export interface OuterState {
   readonly phase: number
 }
 
+/** The settings of a step, with what the ledger says about its contribution. */
+export type StepOptions = OuterConfig & {
+  readonly contribution?: { readonly staleness: number; readonly steps: number }
+}
+
 /** One step. Anything that differs between contributions is in the scalars. */
 export interface OuterStep {
   readonly rule: Rule
@@ -33,7 +38,7 @@ export interface OuterMethod {
   /** Returns why these options are refused and what to do, or null if they are accepted. */
   check?(options: OuterConfig): string | null
   /** Determines the step for the next contribution at this phase. */
-  step(phase: number, options: OuterConfig): OuterStep
+  step(phase: number, options: StepOptions): OuterStep
 }
 
 /** A method that is ready to use. */
@@ -44,5 +49,5 @@ export interface OuterOptimizer extends Required<OuterMethod> {
    *
    * @param weight factor on the pseudo-gradient, from the ledger
    */
-  apply(state: OuterState, g: Float32Array, weight: number, options: OuterConfig): OuterState
+  apply(state: OuterState, g: Float32Array, weight: number, options: StepOptions): OuterState
 }

@@ -24,6 +24,9 @@ export const settingsByName = {
 
 const givenScalars = [...Object.keys(settingsByName), 't']
 
+/** What formulas know about the contribution. These names are not reserved, so a user's own come first. */
+const ofContribution = ['staleness', 'steps']
+
 /** Every rule has the scalar `weight`. */
 export const isReserved = (name: string): boolean =>
   ['theta', 'g', 'weight', ...givenScalars].includes(name) || isFunction(name)
@@ -38,7 +41,7 @@ export interface UserRule {
 export function userRule(text: string, slots: readonly string[], constants: readonly string[]): UserRule {
   const vectors = new Set(['theta', 'g', ...slots])
   /** For each scalar, the name under which its latest value is computed. */
-  const scalars = new Map([...givenScalars, ...constants].map((name) => [name, name]))
+  const scalars = new Map([...givenScalars, ...ofContribution, ...constants].map((name) => [name, name]))
   const terms: UserRule['terms'][number][] = []
   const formulas: Formula[] = []
 

@@ -37,6 +37,20 @@ describe('Formulas in a swarm file', () => {
       )
     })
 
+  it("know a contribution's staleness and steps, unless the file has its own of these names", () => {
+    const thetaAfter = (formulas: object) => {
+      const outer = outerOf({ method: 'formulas', formulas })
+      const [optimizer, contribution] = [optimizerIn(outer), { staleness: 3, steps: 20 }]
+      const state = initialState(Float32Array.of(0), optimizer)
+      return optimizer.apply(state, Float32Array.of(8), 1, { ...outer, contribution }).theta[0]
+    }
+    assert.equal(thetaAfter({ step: 'theta = g / (1 + staleness) + steps' }), 22)
+    assert.equal(
+      thetaAfter({ constants: { steps: 5 }, step: 'staleness = 2; theta = g / staleness + steps' }),
+      9,
+    )
+  })
+
   it('have functions, negation and intermediate values', () => {
     for (const [step, expected] of [
       ['theta = sign(g) + abs(g) * 1e1', 19],
