@@ -57,6 +57,8 @@ export interface Row {
   readonly baseline: Setting | null
   /** Difference in loss from the baseline with the same seed. */
   readonly versusBaseline: Stat | null
+  /** The seeds with which neither diverged. Not every stored row has it. */
+  readonly paired?: number
   /** Time to reach the final loss of the baseline with the same seed, over the seeds that reached it. */
   readonly secondsToTarget: Stat | null
   readonly reachedTarget: number
@@ -146,7 +148,10 @@ function lossAtEqual(sound: readonly Measures[], group: readonly Result[], amoun
   return loss === null || at === 0 ? null : { at, loss }
 }
 
-type AgainstTarget = Pick<Row, 'versusBaseline' | 'secondsToTarget' | 'reachedTarget' | 'timesSooner'>
+type AgainstTarget = Pick<
+  Row,
+  'versusBaseline' | 'paired' | 'secondsToTarget' | 'reachedTarget' | 'timesSooner'
+>
 
 /** Compares seed by seed, because a seed that is easy for one method is usually easy for the others too. */
 function againstTarget(measures: readonly Measures[], baseline: readonly Measures[]): AgainstTarget {
@@ -160,6 +165,7 @@ function againstTarget(measures: readonly Measures[], baseline: readonly Measure
   })
   return {
     versusBaseline: statOf(pairs.map(({ own, target }) => finalLoss(own) - target)),
+    paired: pairs.length,
     secondsToTarget: statOf(reached.map(({ seconds }) => seconds)),
     reachedTarget: reached.length,
     // A run that started at the target loss has no meaningful speedup.

@@ -10,12 +10,13 @@ import type { Stat } from './statistics.js'
 /** Columns that are easier to spare than this are only in the complete table. */
 const maxSpare = 2
 
+/** The columns that answer a lab's question: which row is better, and at what cost. */
+const mainColumns = (rows: readonly Row[]): Column<Row>[] =>
+  columnsOf(rows).filter(({ spare, text }) => spare <= maxSpare && rows.some((row) => text(row) !== ''))
+
 /** The main results, aligned. @param columns width of the terminal; the least important are omitted if necessary */
 export function terminalTable(rows: readonly Row[], columns = Infinity): readonly string[] {
-  const main = columnsOf(rows).filter(
-    ({ spare, text }) => spare <= maxSpare && rows.some((row) => text(row) !== ''),
-  )
-  const cleaned = main.map((one) => ({
+  const cleaned = mainColumns(rows).map((one) => ({
     ...one,
     title: clean(one.title),
     text: (row: Row) => clean(one.text(row)),
@@ -23,17 +24,20 @@ export function terminalTable(rows: readonly Row[], columns = Infinity): readonl
   return [...tableLines(rows, cleaned, columns), '', `${seedsText(rows)}; losses in nats.`]
 }
 
+const coversFewer = ({ seeds: { length }, diverged, secondsToTarget, reachedTarget }: Row): boolean =>
+  diverged > 0 || (secondsToTarget !== null && reachedTarget < length)
+
 function seedsText(rows: readonly Row[]): string {
   const seeds = rows[0]?.seeds ?? []
   if (rows.some((row) => row.seeds.join() !== seeds.join())) return 'The seeds differ between rows'
   return seeds.length === 1
     ? `Seed ${seeds[0]} only`
-    : `Mean ± standard deviation over seeds ${seeds.join(', ')}`
+    : `Mean ± standard deviation over seeds ${seeds.join(', ')}${rows.some(coversFewer) ? ', or as many as a cell says' : ''}`
 }
 
-/** All columns, with their titles, whether they contain words, and their cells from top to bottom. */
-export const tableColumns = (rows: readonly Row[]) =>
-  columnsOf(rows).map(({ title, align, text }) => ({
+/** The columns with their titles, whether they contain words, and their cells from top to bottom. */
+export const tableColumns = (rows: readonly Row[], which: 'main' | 'all' = 'all') =>
+  (which === 'main' ? mainColumns : columnsOf)(rows).map(({ title, align, text }) => ({
     title,
     isWords: align === 'left',
     cells: rows.map((row) => clean(text(row))),
@@ -122,8 +126,9 @@ function columnsOf(rows: readonly Row[]): readonly Column<Row>[] {
     column('seconds', 1, (row) => cell(row.seconds, seconds)),
     column('steps/s', 4, (row) => cell(row.stepsPerSecond, (steps) => steps.toFixed(2))),
     // A single row has nothing to be compared with.
-    ...(rows.length > 1 ? atEqual : []),
+    ...(rows.length > 1 ? atEqual(rows) : []),
     ...amountColumns,
+    column('between clusters', differInTraffic(rows) ? 2 : 8, (row) => cell(row.interClusterBytes, bytes)),
     column('diverged', 2, ({ diverged, seeds }) => (diverged === 0 ? '' : `${diverged} of ${seeds.length}`)),
     column('seeds', 9, ({ seeds }) => seeds.join(', ')),
   ]
@@ -139,21 +144,36 @@ function soonerText(sooner: Speedup | null | undefined): string {
   return `${sooner.isAtLeast ? 'at least ' : sooner.isAtMost ? 'at most ' : ''}${sooner.times.toFixed(1)}x`
 }
 
+/** Says so if a figure covers only some of its row's seeds. */
+const ofSeeds = (text: string, { seeds: { length } }: Row, covered = length): string =>
+  text === '' || covered === length ? text : `${text} (${covered} of ${length})`
+
 const againstBaseline: readonly Column<Row>[] = [
-  column('vs. baseline', 1, ({ versusBaseline }) => cell(versusBaseline, signed, loss)),
-  column('time to match', 1, ({ secondsToTarget, reachedTarget, seeds }) => {
-    const some = reachedTarget < seeds.length ? ` (${reachedTarget} of ${seeds.length})` : ''
-    return secondsToTarget === null ? '' : `${cell(secondsToTarget, seconds)}${some}`
-  }),
-  column('speedup', 1, ({ timesSooner }) => cell(timesSooner, (times) => `${times.toFixed(2)}x`)),
+  column('vs. baseline', 1, (row) => ofSeeds(cell(row.versusBaseline, signed, loss), row, row.paired)),
+  column('time to match', 1, (row) => ofSeeds(cell(row.secondsToTarget, seconds), row, row.reachedTarget)),
+  column('speedup', 1, (row) =>
+    ofSeeds(
+      cell(row.timesSooner, (times) => `${times.toFixed(2)}x`),
+      row,
+      row.reachedTarget,
+    ),
+  ),
 ]
 
-const atEqual: readonly Column<Row>[] = [
+/** With a baseline, the speedup compares the rows in time. */
+const atEqual = (rows: readonly Row[]): readonly Column<Row>[] => [
   column('at equal updates', 6, ({ lossAtEqual }) => cell(lossAtEqual.updates?.loss ?? null, loss)),
   column('at equal tokens', 6, ({ lossAtEqual }) => cell(lossAtEqual.tokens?.loss ?? null, loss)),
-  column('at equal time', 2, ({ lossAtEqual }) => cell(lossAtEqual.seconds?.loss ?? null, loss)),
+  column('at equal time', hasBaseline(rows) ? 5 : 2, ({ lossAtEqual }) =>
+    cell(lossAtEqual.seconds?.loss ?? null, loss),
+  ),
   column('at equal bytes', 7, ({ lossAtEqual }) => cell(lossAtEqual.bytes?.loss ?? null, loss)),
 ]
+
+function differInTraffic(rows: readonly Row[]): boolean {
+  const sent = rows.map(({ interClusterBytes }) => interClusterBytes?.mean ?? 0).filter((one) => one > 0)
+  return Math.max(...sent) > 2 * Math.min(...sent)
+}
 
 const amountColumns: readonly Column<Row>[] = [
   column('local updates', 4, (row) => cell(row.localUpdates, count)),
@@ -166,7 +186,6 @@ const amountColumns: readonly Column<Row>[] = [
   column('sent', 8, (row) => cell(row.bytesUp, bytes)),
   column('received', 8, (row) => cell(row.bytesDown, bytes)),
   column('by leaders', 8, (row) => cell(row.leaderBytesUp, bytes)),
-  column('between clusters', 8, (row) => cell(row.interClusterBytes, bytes)),
 ]
 
 /** `1.882 ± 0.004`; the deviation is omitted if it rounds to zero. */
@@ -179,7 +198,8 @@ function cell(stat: Stat | null, text: (value: number) => string, deviation = te
 const seconds = (value: number): string => value.toFixed(value < 100 ? 1 : 0)
 const signed = (difference: number): string => `${difference > 0 ? '+' : ''}${loss(difference)}`
 
-const lossText: Text = ({ loss: final }) => (final === null ? 'diverged' : cell(final, loss))
+const lossText: Text = (row) =>
+  row.loss === null ? 'diverged' : ofSeeds(cell(row.loss, loss), row, row.seeds.length - row.diverged)
 
 /** `outer.learningRate 0.7 of 0.35, 0.7, 1` */
 const tunedText: Text = ({ tuned, grid }) =>

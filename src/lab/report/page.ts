@@ -34,6 +34,7 @@ tr > :first-child { position: sticky; left: 0 } td:first-child { background: var
 .words { text-align: left } thead th { font-weight: 600; background: var(--shade) }
 .settings tr > :first-child { position: static; white-space: nowrap }
 .settings td { white-space: pre-wrap; overflow-wrap: break-word; max-width: 32rem; vertical-align: top }
+summary { margin: .5rem 0; font-size: .9rem; cursor: pointer }
 p { max-width: 60rem; font-size: .9rem; opacity: .8 }
 main { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 26rem), 1fr));
   grid-auto-flow: dense; gap: 2.5rem 2rem; margin-top: 2.5rem }
@@ -59,8 +60,8 @@ export function pageOf(
 <style>${style}${answers && answersStyle}</style>
 <h1>${escaped(name)}</h1>
 <dl class="setup">${Object.entries(setup).map(factOf).join('')}</dl>
-${rows.length === 1 ? listOf(rows) : tableOf('Results', tableColumns(rows))}
-<p>${escaped(legend(rows))}</p>
+${rows.length === 1 ? listOf(rows) : tablesOf(rows)}
+<p>${escaped(legend(rows))}${rows.some(({ seeds }) => seeds.length > 1) ? ' The bands in the plots show one standard deviation over the seeds.' : ''}</p>
 ${comparison === undefined ? '' : differencesIn(comparison)}
 ${answers}
 <main>
@@ -77,6 +78,10 @@ function figureOf({ title, svg }: Figure): string {
   const isLong = Number(/ width="([\d.]+)"/.exec(svg)?.[1]) > widest
   return `<section${isLong ? ' class="long"' : ''}><h2>${escaped(title)}</h2>\n<div${isLong ? scrolled(title) : ''}>${svg}</div></section>`
 }
+
+const tablesOf = (rows: readonly Row[]): string =>
+  `${tableOf('Results', tableColumns(rows, 'main'))}
+<details><summary>All columns</summary>${tableOf('All results', tableColumns(rows))}</details>`
 
 /** A single row is shown as a list, as a table would be wider than any screen. */
 function listOf(rows: readonly Row[]): string {
