@@ -34,7 +34,7 @@ describe('A run for real', () => {
     const folder = join(place.folder, 'run')
     await carry(run, { file: swarm, folder, hasEquivalents: false }, signal)
     assert.ok(shares.length > 0)
-    assert.deepEqual(readdirSync(folder).sort(), ['genesis.json', 'given.json', 'given.yaml'])
+    assert.deepEqual(readdirSync(folder).sort(), ['genesis.json', 'given.json', 'given.yaml', 'team.key'])
   })
 })
 
