@@ -20,7 +20,7 @@ import { allows } from '../protocol/swarmfile/combinations.js'
 import { isLoop } from '../protocol/swarmfile/external.js'
 import type { Genesis } from '../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../protocol/swarmfile/private.js'
-import { scheduledSteps, tokensPerStep } from '../protocol/swarmfile/schedule.js'
+import { scheduledSteps, type TokenCount, tokensPerStep } from '../protocol/swarmfile/schedule.js'
 import { MAX_ADDRESS_CHARS, MAX_ADDRESSES } from '../protocol/wire/fields.js'
 import type { Architecture } from '../training/model/architecture.js'
 import { sizesOfTensors, type Tensors } from '../training/model/external.js'
@@ -29,13 +29,12 @@ import type { Dataset } from './dataset/dataset.js'
 import type { PeerOptions } from './options/peer-options.js'
 
 /** Figures that follow from a run's genesis and data. */
-export interface RunFigures {
+export interface RunFigures extends TokenCount {
   readonly model: Architecture
   /** Rows per shard: sequences or samples. */
   readonly shardSizes: readonly number[]
   /** Local steps scheduled per shard. */
   readonly scheduleSteps: readonly number[]
-  readonly tokensPerStep: number
   /** Unknown for a user's loop. */
   readonly epochPlan?: EpochPlan
   readonly newData?: PeerSetup['newData']
@@ -76,12 +75,13 @@ export function runFigures(
     auto: plan?.epochs ?? epochPlanOf(run, steps, tokens.packing).auto,
     ...(handover?.epochsFrom && { from: handover.epochsFrom }),
   }
-  const scheduleSteps = shardScheduleSteps(scheduledSteps(run, inRow, epochPlan), sizes)
+  const scheduleSteps = shardScheduleSteps(scheduledSteps(run, inRow, epochPlan, handover?.tokensFrom), sizes)
   return {
     model,
     shardSizes: sizes,
     scheduleSteps,
     tokensPerStep: tokensPerStep(run.inner, inRow),
+    ...(handover?.tokensFrom && { tokensFrom: handover.tokensFrom }),
     epochPlan,
     ...(weightGain && { weightGain }),
     heldOutBatches: Math.ceil((steps * tokens.heldOut.length) / tokens.train.length),
@@ -230,7 +230,7 @@ export function peerSetup(
   held: DurableState | null,
 ): PeerSetup {
   const { run, data, clusters, founder, plan } = genesis
-  const { shardSizes, scheduleSteps, epochPlan, splitting } = figures
+  const { shardSizes, scheduleSteps, epochPlan, splitting, tokensFrom } = figures
   return {
     self: { ...self, name: options.name, role: options.role },
     ...modelFactsOf(genesis, figures),
@@ -241,6 +241,7 @@ export function peerSetup(
     shardSizes,
     scheduleSteps,
     epochPlan,
+    ...(tokensFrom && { tokensFrom }),
     ...(splitting && { splitting }),
     // Validation uses float32 and computes the padding, so a batch takes about as long as a step of adapters.
     ...(run.adapter && { validationSteps: Math.min(run.validation.batches, figures.heldOutBatches || 0) }),

@@ -49,6 +49,11 @@ export function recordsOf<Type extends RunRecord['type']>(
   return records.filter((record): record is RecordOf<Type> => record.type === type)
 }
 
+/** What the founder has changed, once for each stage. */
+export const changesIn = (records: readonly RunRecord[]): RecordOf<'changed'>[] => [
+  ...new Map(recordsOf(records, 'changed').map((change) => [change.stage, change])).values(),
+]
+
 /** ms since 1970 */
 export const timeOf = ({ time }: RunRecord): number => Date.parse(time)
 

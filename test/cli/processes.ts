@@ -33,7 +33,7 @@ export interface Ended {
 export interface Heard {
   readonly ended: Promise<Ended>
   /** Waits until stdout contains `text` or matches it. @returns stdout so far */
-  shows(text: string | RegExp): Promise<string>
+  shows(text: string | Pick<RegExp, 'test'>): Promise<string>
 }
 
 export interface Running extends Heard {
@@ -76,7 +76,7 @@ export function hear(child: Speaker): Heard {
   const ended = new Promise<Ended>((resolve) => {
     child.on('close', (code) => resolve({ code, stdout, stderr }))
   })
-  const shows = (text: string | RegExp) =>
+  const shows = (text: string | Pick<RegExp, 'test'>) =>
     new Promise<string>((resolve, reject) => {
       const look = () => {
         if (typeof text === 'string' ? stdout.includes(text) : text.test(stdout)) resolve(stdout)

@@ -52,51 +52,61 @@ describe('A run on a mixture', () => {
   })
   after(() => place.leave())
 
-  it('refuses other weights, remembers nothing of them, and takes its own in any scale', async () => {
-    const given = read('run', 'given.json')
-    const stderr = await refused(
-      [...resume, '--corpus', 'web.jsonl=0.01,code.jsonl=0.99'],
-      /weights in .* have no effect/,
-    )
-    assert.match(stderr, /--corpus '?web.jsonl=0.7,code.jsonl=0.3/)
-    assert.equal(read('run', 'given.json'), given)
+  it('takes its own weights in any scale as no change', async () => {
     await works(...resume, '--corpus', 'web.jsonl=7,code.jsonl=3')
+    assert.equal(genesisIn('run').continues, undefined)
   })
 
-  it('goes on with other weights as a next stage, and says that it needs a new end', async () => {
+  it('goes on with other weights as a next stage, unless the rest of the command is refused', async () => {
     cpSync(join(place.folder, 'run'), join(place.folder, 'mixed'), { recursive: true })
     const other = ['up', '--resume', '--out', 'mixed', '--corpus', 'web.jsonl=0.2,code.jsonl=0.8']
-    await refused(other, /--new-data/)
-    await refused([...other, '--new-data', '--set', 'run.inner.learningRate=0.002'], /cannot be changed/)
+    await refused([...other, '--set', 'run.seed=2'], /cannot be changed/)
+    await refused([...other, '--checkpoint', '1'], /give --checkpoint one of: 2/)
     assert.deepEqual(genesisIn('mixed'), genesisIn('run'))
-    const { stdout, stderr } = await place.run(...other, '--new-data', '--stop-after', '4')
-    assert.match(stderr, /as stage 2, but it had finished/)
+    assert.match((await works(...other)).stderr, /as stage 2, but it had finished/)
+    const { stdout } = await works(...other, '--stop-after', '4')
     assert.match(stdout, /version 4 of 4/)
     const [, first] = /"type":"validated","version":0,"loss":([\d.]+)/.exec(read('run', 'events.jsonl'))!
     assert.doesNotMatch(stdout, new RegExp(`validation loss +${Number(first).toFixed(3)}`))
-    assert.match(stdout, /validation loss +[\d.]+ -> /)
+    assert.match(
+      stdout,
+      /changes +stage 2, after version 2: data: web.jsonl 70 %, code.jsonl 30 % -> web.jsonl 20 %/,
+    )
     const listed = (await works('runs')).stdout
     assert.match(listed, /mixed/)
     assert.doesNotMatch(listed, /mixed.* -> /)
   })
 
-  it('refuses to go back to a checkpoint, and gives the command that starts from it', async () => {
+  it('answers --from with the command that goes back, or with one that starts from that model', async () => {
     const checkpoint = join('run', 'checkpoints', 'version-000002.safetensors')
-    follow(await refused([...resume, '--from', checkpoint], /--from has no effect/), 'back')
+    await refused(
+      [...resume, '--from', checkpoint],
+      /go back to that version: .* up --resume --out run --checkpoint 2/,
+    )
+    follow(await refused([...resume, '--from', 'run'], /--from has no effect/), 'back')
     assert.deepEqual(genesisIn('back').data, genesisIn('run').data)
     await refused([...resume, '--set', `run.warmStart=${checkpoint}`], /run.warmStart has no effect/)
-    await works('up', '--resume', '--out', 'back', '--from', checkpoint)
+    await works('up', '--resume', '--out', 'back', '--from', 'run')
+    await refused(['up', '--checkpoint', '2'], /--checkpoint continues an existing run/)
   })
 
-  it('refuses another learning rate, and gives a command that keeps its dataset, clusters and budget', async () => {
-    follow(await refused([...resume, '--set', 'run.inner.learningRate=0.002'], /cannot be changed/), 'slower')
+  it('refuses another outer step, and gives a command that keeps its dataset, clusters and budget', async () => {
+    follow(
+      await refused([...resume, '--set', 'run.outer.momentum=0.9'], /leaves that to the recipe/),
+      'slower',
+    )
     const [before, after] = ['run', 'slower'].map(genesisIn)
-    assert.equal(after.run.inner.learningRate, 0.002)
+    assert.ok(after.run.given?.includes('outer.momentum'))
     assert.ok(after.warmStart !== undefined && after.reading !== undefined)
     assert.deepEqual(
       [after.data, after.clusters, after.run.stop],
       [before.data, before.clusters, before.run.stop],
     )
+  })
+
+  it('refuses another shape, and gives a command that trains it from scratch', async () => {
+    follow(await refused([...resume, '--set', 'run.model.layers=3'], /cannot be changed/), 'deeper')
+    assert.deepEqual([genesisIn('deeper').run.model.layers, genesisIn('deeper').warmStart], [3, undefined])
   })
 
   it('gives a model that trains on the built-in stories only if that is asked for', async () => {

@@ -26,6 +26,7 @@ import { folderFor, type LaunchOptions, type LaunchPlan, planLaunch } from '../l
 import { localPeer } from '../launch/peer-plan.js'
 import { type Launch, peerStarter } from '../launch/peer-starter.js'
 import { saveOptions } from '../launch/saved-options.js'
+import { checkpointOption } from '../options/checkpoint-option.js'
 import { fromOption } from '../options/from-option.js'
 import { addNetworkOptions, SWARM_FILE_LISTEN_DEFAULT } from '../options/network-options.js'
 import { addRowOption } from '../options/row-option.js'
@@ -64,6 +65,11 @@ export function addUp(program: Command, context: CommandContext, exit: (code: Ex
       'with --resume, continues a run on a dataset that has changed, with the rest of its budget; a finished fine-tune does so anyway, with a new one; example: --resume --out runs/finetune --new-data',
     )
     .addOption(
+      checkpointOption(
+        'with --resume, goes back to this version, or to the best, and reads on in unseen data; the abandoned model is kept; example: --checkpoint 480',
+      ),
+    )
+    .addOption(
       new Option(
         '--offer <run-folder>',
         'offers this run to the machines that joined an earlier one with --stay and a group ticket; it takes the place and the network options of that run, whose results move to stages/ in its folder; example: --offer runs/solo',
@@ -93,6 +99,7 @@ Examples:
   skein up peers/trio.yaml --web
   skein up --resume --out runs/trio
   skein up --resume --out runs/finetune --corpus more-chats.jsonl
+  skein up --resume --out runs/pretrain --checkpoint 480 --set run.inner.learningRate=0.002
   skein up peers/trio.yaml --from runs/trio/export --corpus ~/books
   skein up solo -- python train.py
   skein up peers/storm.yaml

@@ -1,7 +1,8 @@
 // Resolves the command line of `up` or `peer`, and what its run folder has stored, into a launch plan. This is the only
-// place that decides whether a run is new, resumed, continued on new data, or offered to a group.
+// place that decides whether a run is new, resumed, continued as a next stage, or offered to a group.
 
 import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
 import { corpusCheck } from '../../data/corpus/check.js'
@@ -11,6 +12,7 @@ import { checkEffects } from '../../peer/options/idle-options.js'
 import { lastingPath, openSwarmFile, readSwarmFile, swarmIn } from '../../peer/options/swarm-source.js'
 import { restoreStage } from '../../peer/stages/stage-archive.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
+import { listVersions } from '../../peer/store/versioned-files.js'
 import { foundingDefaults } from '../../peer/upgrade/founding-defaults.js'
 import { openStoredSwarmFile } from '../../peer/upgrade/retired-keys.js'
 import { assignment, keyOf, sets } from '../../protocol/swarmfile/assignments.js'
@@ -23,6 +25,7 @@ import { afterMark, argumentsFor, commandLine } from '../command-line.js'
 import type { HostsOption } from '../hosts/host-list.js'
 import type { Io } from '../io.js'
 import { peerNames } from '../local-peers.js'
+import type { CheckpointOption } from '../options/checkpoint-option.js'
 import { assignmentsFrom, type FromOption } from '../options/from-option.js'
 import { checkCommandIsTyped } from '../options/own-command.js'
 import { assignmentsOf, type RunOptions } from '../options/run-options.js'
@@ -37,7 +40,7 @@ import { announcedFolder } from './run-folder-note.js'
 import { isCopy, type SavedSwarmFile, storedSet, withSavedOptions } from './saved-options.js'
 import { storedStopRule, withStoredRun } from './stored-run.js'
 
-export interface LaunchOptions extends RunOptions, FromOption, HostsOption {
+export interface LaunchOptions extends RunOptions, FromOption, HostsOption, CheckpointOption {
   /** The only peer to start; without it, all local peers of the file are started. */
   readonly name?: string
   readonly bootstrap?: readonly string[]
@@ -75,10 +78,10 @@ const federatedSetting = assignment('run.data.at', 'home')
 /** @param named the swarm file on the command line @throws UserError */
 export async function planLaunch(command: Command, named: string | undefined, io: Io): Promise<LaunchPlan> {
   const typed = command.optsWithGlobals<LaunchOptions>()
-  if (typed.newData && !typed.resume)
+  if ((typed.newData || typed.checkpoint !== undefined) && !typed.resume)
     throw new UserError(
       'usage',
-      '--new-data continues an existing run',
+      `${typed.newData ? '--new-data' : '--checkpoint'} continues an existing run`,
       'add --resume --out FOLDER, or leave it out',
     )
   // These checks come first, because a model may take long to download.
@@ -150,7 +153,7 @@ function folderToResume(typed: LaunchOptions, named: string | undefined, io: Io)
   return folder
 }
 
-/** Takes over the folder's swarm file, options and dataset. With new data, `up` continues the run as a new stage. */
+/** Takes over the folder's swarm file, options and dataset. With changes, `up` continues the run as a new stage. */
 async function resumedRun(
   command: Command,
   folder: string,
@@ -183,13 +186,20 @@ async function resumedRun(
   if (genesis !== null) {
     const set = [...storedSet(given), ...typed.set.filter((one) => !setsFixedInput(one))]
     const before = 'set' in given.options ? swarmOf({ document, options: { ...saved, set } }).run : null
-    const remedy = (from: string) => newRunRemedy(command, given.file ?? file, options, from)
+    const own = await listVersions(runPaths(folder).checkpoints)
+    const remedy = (from: string) => {
+      const { version } = own.find(({ path }) => resolve(path) === resolve(from)) ?? {}
+      return version === undefined || name !== undefined
+        ? newRunRemedy(command, given.file ?? file, options, from)
+        : `to go back to that version: ${commandLine([...again, '--checkpoint', `${version}`])}`
+    }
     await checkFixedInputs(genesis, before, swarm.run, typed.from, remedy)
   }
   const kept = { ...options, set: withFoundingDefaults(options, document, folder) }
   const request = { document, original: given.file, options, folder }
   const check = (stage: Genesis) => completed(request, command, io, stage)
-  const next = name === undefined ? await beginNextStage(folder, document, swarm, kept, io, check) : null
+  const next =
+    name === undefined ? await beginNextStage(folder, document, swarm, kept, { ...typed, check }, io) : null
   return { ...request, options: next ?? options, isNextStage: next !== null }
 }
 
@@ -205,7 +215,7 @@ async function completed(
   stage?: Genesis,
 ): Promise<LaunchPlan> {
   const typed = command.optsWithGlobals<LaunchOptions>()
-  const { from, private: isPrivate, newData, offer, ...options } = request.options
+  const { from, private: isPrivate, newData, checkpoint, offer, ...options } = request.options
   const file = document.source
   // A resumed run cannot become federated. As an assignment, this is refused like any other change.
   const federated = typed.private && typed.resume ? [federatedSetting] : []
@@ -220,7 +230,14 @@ async function completed(
     resumed !== null && typedStop.length > 0 ? await storedStopRule(resumed) : [],
   )
   const changes = [...federated, ...assignmentsOf(typed)]
-  const remedy = () => newRunRemedy(command, original ?? file, request.options, resumed ?? undefined)
+  // A model of another shape cannot start from the run's.
+  const remedy = (key: string) =>
+    newRunRemedy(
+      command,
+      original ?? file,
+      request.options,
+      sets('run.model')(key) ? undefined : (resumed ?? undefined),
+    )
   const tell = stage === undefined ? noteOn(io) : () => {}
   const { swarm, note } = await withStoredRun(read, resumed, options.corpus, changes, tell, remedy, stage)
   if (note !== null && !isCopy(file)) tell(note)
@@ -236,8 +253,12 @@ async function completed(
 
 /** Gives the whole command for a new run that is like a resumed one, and starts from a model. */
 function newRunRemedy(command: Command, file: string, options: LaunchOptions, from?: string): string {
-  const own = { resume: false, out: undefined, newData: undefined, ticket: undefined }
-  const set = options.set.filter((one) => !ofEarlierModel(one))
+  const own = { resume: false, out: undefined, newData: undefined, checkpoint: undefined, ticket: undefined }
+  const isReplaced = (one: string, at: number) =>
+    options.set.slice(at + 1).some((later) => keyOf(later) === keyOf(one))
+  const set = options.set.filter(
+    (one, at) => !isReplaced(one, at) && (from === undefined || !ofEarlierModel(one)),
+  )
   const args = argumentsFor(command, { ...options, ...own, set, from: options.command ? undefined : from })
   return `leave it out, or start a new run with it: ${commandLine([command.name(), file, ...args, ...afterMark(options)])}`
 }

@@ -1,10 +1,9 @@
-// `skein up --resume` continues a run whose dataset has changed as a new stage in the same folder. A finished fine-tune
-// starts over from its result, and any other run is handed over.
+// `skein up --resume` continues a run as a new stage in the same folder if its dataset or its settings change, or if it
+// goes back to a checkpoint. A finished fine-tune with new data starts over from its result, and any other run is
+// handed over.
 
 import { resolve } from 'node:path'
 import { isLocalCorpus } from '../../data/corpus/check.js'
-import { checkReadable } from '../../data/corpus/readable-share.js'
-import { silentListener } from '../../data/corpus/source.js'
 import { withoutRevision } from '../../data/hub/reference.js'
 import { isOwnCorpus, loadGenesis } from '../../peer/join/founding.js'
 import { noEffect } from '../../peer/options/idle-options.js'
@@ -16,8 +15,7 @@ import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import { StoreError } from '../../peer/store/store-error.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import { sets } from '../../protocol/swarmfile/assignments.js'
-import { layoutOf, splitKeys, withoutLayout } from '../../protocol/swarmfile/data-layout.js'
-import type { DataConfig } from '../../protocol/swarmfile/data-schema.js'
+import { splitKeys } from '../../protocol/swarmfile/data-layout.js'
 import type { SwarmDocument } from '../../protocol/swarmfile/document.js'
 import { isExternal } from '../../protocol/swarmfile/external.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
@@ -28,12 +26,16 @@ import { stageOf } from '../../protocol/swarmfile/stages.js'
 import { clean } from '../../views/format/format.js'
 import type { Io } from '../io.js'
 import { assignmentsFrom } from '../options/from-option.js'
-import type { RunOptions } from '../options/run-options.js'
-import { withProgress } from '../output/progress.js'
 import { logOwnerOf } from '../recovery-target.js'
 import { endOfRun } from '../supervisor/previous-events.js'
-
-type StageOptions = RunOptions & { readonly newData?: true }
+import {
+  changeTo,
+  comingBack,
+  dataAsked,
+  handOverToChanges,
+  type StageOptions,
+  type Typed,
+} from './steering.js'
 
 /** The founder's ledger; null unless the founder is in this folder, and stopped. Damage is left to the peer, which may recover. */
 async function founderLedger(
@@ -45,20 +47,6 @@ async function founderLedger(
   return (await logOwnerOf(paths)) === founder && (await lockHolder(paths.lock)) === null
     ? storedLedger(paths).catch((error) => (error instanceof StoreError ? null : Promise.reject(error)))
     : null
-}
-
-/** The data that the command asks for. The layout of the stored dataset stays, unless it names another. */
-function dataAsked({ run: { data } }: Genesis, run: RunConfig, { corpus }: RunOptions): DataConfig {
-  const layout = corpus === undefined ? data : { ...withoutLayout(data), ...layoutOf(run.data) }
-  return { ...layout, corpus: corpus ?? run.data.corpus }
-}
-
-/** Reading a large dataset takes a while. */
-async function changeTo(folder: string, genesis: Genesis, data: DataConfig, io: Io) {
-  const { changeOfData } = await import('../../peer/stages/other-data.js')
-  return withProgress(io, `reading ${data.corpus}`, (reading) =>
-    changeOfData(folder, genesis, data, { ...silentListener, reading, found: checkReadable }),
-  )
 }
 
 async function hasNewData(folder: string, genesis: Genesis, run: RunConfig, options: StageOptions, io: Io) {
@@ -79,34 +67,6 @@ async function hasNewData(folder: string, genesis: Genesis, run: RunConfig, opti
   return hasOtherTokens(folder, genesis, asked)
 }
 
-/** Throws if the rest of the command does not suit a stage, which then must not begin. */
-type StageCheck = (stage: Genesis) => Promise<unknown>
-
-/** A stopped run, or one that is no fine-tune, goes on from its state. */
-async function handOverToNewData(
-  folder: string,
-  genesis: Genesis,
-  data: DataConfig,
-  io: Io,
-  check: StageCheck,
-): Promise<void> {
-  const { handOver } = await import('../../peer/stages/handover.js')
-  const change = await changeTo(folder, genesis, data, io)
-  if (change === null) return void io.stderr.write(unchanged)
-  await check(change.genesis)
-  const next = await handOver(folder, genesis, change)
-  const budget =
-    (await endOfRun(folder)) === null
-      ? 'with the rest of its budget'
-      : 'but it had finished, and may need a new end such as --for 2h'
-  io.stderr.write(
-    `the dataset has changed, so the run goes on from version ${next.handover?.version} as stage ${stageOf(next)}, ${budget}\n${comingBack}`,
-  )
-}
-
-const unchanged = 'the dataset has not changed, so the run is resumed as it is\n'
-const comingBack = 'members come back with: skein join --resume --out THEIR-FOLDER\n'
-
 /** Whether a finished run has a result from which a new schedule can begin. */
 const canStartOver = ({ run, warmStart }: Genesis): boolean =>
   warmStart !== undefined && !isPrivate(run) && !isExternal(run)
@@ -124,22 +84,22 @@ export async function beginNextStage<Options extends StageOptions>(
   document: SwarmDocument,
   { run, peers }: SwarmFile,
   options: Options,
+  typed: Typed,
   io: Io,
-  check: StageCheck,
 ): Promise<Options | null> {
   const genesis = await loadGenesis(runPaths(folder).genesis)
   // Reading the ledger takes a pass over the snapshot, which an ordinary resume can do without.
   const endReason = async () =>
     readStatus(peerPaths(folder, peers[0].name).status)?.finished ?? endOfRun(folder)
-  if (genesis === null || (!options.newData && (await endReason()) === null)) return null
-  const ledger = canStartOver(genesis) ? await founderLedger(folder, genesis, peers[0].name) : null
-  if (ledger?.finished?.ok !== true) {
-    // An unfinished run may be going on elsewhere, so a file that has changed by accident must not end it.
-    if (options.newData) await handOverToNewData(folder, genesis, dataAsked(genesis, run, options), io, check)
-    return null
-  }
-  if (!(await hasNewData(folder, genesis, run, options, io))) {
-    if (options.newData) io.stderr.write(unchanged)
+  if (genesis === null) return null
+  const mayStartOver =
+    canStartOver(genesis) &&
+    options.checkpoint === undefined &&
+    (options.newData || (await endReason()) !== null)
+  const ledger = mayStartOver ? await founderLedger(folder, genesis, peers[0].name) : null
+  const isOver = ledger?.finished?.ok === true
+  if (!isOver || !(await hasNewData(folder, genesis, run, options, io))) {
+    await handOverToChanges(folder, genesis, run, options, typed, io)
     return null
   }
   if (options.ticket !== undefined)

@@ -26,7 +26,7 @@ export async function withStoredRun(
   corpus: string | null | undefined,
   typed: readonly string[],
   tell: (text: string) => void = () => {},
-  remedy?: () => string,
+  remedy?: (key: string) => string,
   next?: Genesis,
 ): Promise<Resumed> {
   const withRun = (run: RunConfig) => ({

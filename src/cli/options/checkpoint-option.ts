@@ -1,4 +1,4 @@
-// `--checkpoint`, of the commands that use a trained model.
+// `--checkpoint`, of the commands that use a trained model or go back to one.
 
 import { InvalidArgumentError, Option } from 'commander'
 import type { CheckpointChoice } from '../../peer/checkpoints/chosen-checkpoint.js'
@@ -8,11 +8,9 @@ export interface CheckpointOption {
   readonly checkpoint?: CheckpointChoice
 }
 
-export const checkpointOption = (): Option =>
-  new Option(
-    '--checkpoint <which>',
-    'best (by validation loss), last, or the number of a version; example: --checkpoint last (default: best for a fine-tune, else last)',
-  ).argParser(choiceOf)
+export const checkpointOption = (
+  description = 'best (by validation loss), last, or the number of a version; example: --checkpoint last (default: best for a fine-tune, else last)',
+): Option => new Option('--checkpoint <which>', description).argParser(choiceOf)
 
 function choiceOf(text: string): CheckpointChoice {
   if (text === 'best' || text === 'last') return text

@@ -1,9 +1,12 @@
 // The README.md of an export, in the form of Hugging Face's model cards. It has figures, but no text or path.
+
 import { stringify } from 'yaml'
 import { type Origin, SKEIN_TAG } from '../../peer/checkpoints/origin.js'
 import type { DescribedModel } from '../../peer/checkpoints/trained-model.js'
+import type { TrainingFacts } from '../../peer/checkpoints/training-facts.js'
 import type { BaseModel } from '../../protocol/swarmfile/base-model.js'
-import { loss } from '../../views/format/format.js'
+import { mixtureText } from '../../protocol/swarmfile/mixture.js'
+import { clean, loss, several } from '../../views/format/format.js'
 
 const whole = (amount: number): string => amount.toLocaleString('en-US')
 const isOnHub = (name: string | undefined): name is string => name?.includes('/') === true
@@ -18,7 +21,7 @@ export function modelCard(
   origin: Origin,
   library: 'gguf' | 'transformers' | 'peft',
 ): string {
-  const { base, data } = origin
+  const { base, data, training } = origin
   const frontMatter = stringify({
     library_name: library,
     pipeline_tag: 'text-generation',
@@ -48,10 +51,37 @@ export function modelCard(
       (data.heldOutTokens === 0 ? 'nothing' : sized(data.heldOutTokens, data.packing?.heldOut)),
     'validation loss before': measured(losses.first),
     'validation loss after': measured(losses.own),
+    ...(losses.own === null &&
+      training?.validated && {
+        [`validation loss at version ${training.validated.version}`]: measured(training.validated.loss),
+      }),
+    ...(training && trainingRows(training)),
   }).flatMap(([fact, value]) => (value === false ? [] : [`| ${fact} | ${value} |`]))
   return [`---\n${frontMatter}---`, '', ...introduction(origin), '', '| | |', '|---|---|', ...rows, ''].join(
     '\n',
   )
+}
+
+/** Names of sources are the user's text, which must not become markup. */
+const plain = (text: string): string => clean(text).replace(/[\\`*_[\]<|]/g, '\\$&')
+
+function trainingRows(training: TrainingFacts): Record<string, string | false> {
+  const { tokens, sources, inner, outer, learningRate, seed, changes = [], machines, clusters = 1 } = training
+  const rate = learningRate === undefined ? '' : ` at a peak learning rate of ${learningRate}`
+  return {
+    'tokens in training': Boolean(tokens) && whole(tokens!),
+    sources: sources !== undefined && plain(mixtureText(sources)),
+    optimizer: `${inner}${rate}, and ${outer} between rounds`,
+    seed: `${seed}`,
+    ...Object.fromEntries(
+      changes.map(({ stage, version, what }) => [
+        `stage ${stage}, after version ${version}`,
+        plain(what.join('; ')),
+      ]),
+    ),
+    'trained by': Boolean(machines) && `${several(machines!, 'machine')} in ${several(clusters, 'cluster')}`,
+    'version of skein': training.program,
+  }
 }
 
 function introduction({ base, data }: Origin): readonly string[] {

@@ -5,6 +5,8 @@ import { type Gateway, gatewaysOf } from '../../protocol/core/leading/membership
 import { describeFaultTolerance, isMajority } from '../../protocol/core/ledger/configuration.js'
 import type { ClusterRow, Tuned } from '../../protocol/core/reports.js'
 import type { NamedPeer, PeerStatus, StatusPath } from '../../protocol/ports/status.js'
+import type { TimeRow } from '../../protocol/wire/time-spent.js'
+import { bottleneckText, withRows } from '../../views/state/bottleneck.js'
 
 /** What is known about one peer. */
 export interface KnownPeer {
@@ -65,6 +67,10 @@ export interface Overview {
   readonly gateways: readonly Gateway[]
   /** Empty with a single cluster. */
   readonly byCluster: readonly ClusterRow[]
+  /** How each machine has spent its time since its last start. */
+  readonly timeSpent: readonly TimeRow[]
+  /** What costs the swarm most, and the remedy; null until a machine has trained. */
+  readonly bottleneck: string | null
   /** What was refused and how often, summed over all peers that were asked. */
   readonly refusals: Readonly<Record<string, number>>
   readonly peers: readonly KnownPeer[]
@@ -83,6 +89,11 @@ export function overviewOf(from: string, told: readonly ReportedStatus[], now: D
   const { run, epoch, term, leader, leads, voters, next, tolerance, version, committed, members } = best
   const peers = knownPeers(told, informed, now)
   const here = peers.flatMap(({ up, id }) => (up ? [id] : []))
+  const current = told.filter((one) => one.running === running)
+  const timeSpent = withRows(
+    [],
+    current.flatMap(({ status }) => status.timeSpent ?? []),
+  )
   const sets = voters === null ? null : { voters, next }
   const named = <One extends { readonly who: string }>(one: One) => ({
     ...one,
@@ -108,6 +119,8 @@ export function overviewOf(from: string, told: readonly ReportedStatus[], now: D
     revoked: best.revoked.map(named),
     doubted: (best.doubted ?? []).map(named),
     byCluster: best.byCluster ?? [],
+    timeSpent,
+    bottleneck: timeSpent.length === 0 ? null : bottleneckText(timeSpent),
     gateways: gatewaysOf(best),
     refusals: addCounts(told.map(({ status }) => status.refusals)),
     peers,

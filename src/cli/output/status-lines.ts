@@ -5,6 +5,7 @@ import { bytes, clean, cut, duration } from '../../views/format/format.js'
 import { recipeText, sharingTexts } from '../../views/format/recipe-text.js'
 import { clusterTableLines } from '../../views/terminal/clusters-table.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
+import { timeTableLines } from '../../views/terminal/time-table.js'
 import type { KnownPeer, Overview } from './overview.js'
 
 /** Peers write their status once a second; if a running peer's is older than this, it hangs. */
@@ -28,6 +29,7 @@ export function statusLines(overview: Overview, width: number): string[] {
       ? []
       : [['recovered', `${generation === 1 ? 'once' : `${generation} times`} by force`]]),
     ...recipeFacts(overview),
+    ...(overview.bottleneck === null ? [] : [['bottleneck', clean(overview.bottleneck)]]),
     ...gatewayFacts(overview),
     ...peers.flatMap(apartFacts),
     ...overview.doubted.map(({ who, refusals, reason }) => [
@@ -41,7 +43,9 @@ export function statusLines(overview: Overview, width: number): string[] {
     `run ${run.slice(0, 8)}, as reported by ${clean(from)}`,
     ...facts.map(factLine),
     '',
-    ...(table.length === 0 ? [] : [...table, '']),
+    ...[table, timeTableLines(overview.timeSpent, width)].flatMap((lines) =>
+      lines.length === 0 ? [] : [...lines, ''],
+    ),
     ...tableLines(peers, columns, width),
     ...remarks(peers),
   ]

@@ -18,6 +18,7 @@ import type { View } from '../../views/view.js'
 import { commandLine } from '../command-line.js'
 import type { Io } from '../io.js'
 import { HistoryFeed } from './history-feed.js'
+import { SpikeWatch } from './spike-watch.js'
 
 const FOLLOW_MS = 200
 
@@ -38,6 +39,7 @@ export class Display {
   #state: SwarmState
   #silent = false
   readonly #history: HistoryFeed
+  readonly #spikes: SpikeWatch
   #stopFollowing = () => {}
   #hasConversations = false
   #withColumns: DisplayOptions['withColumns']
@@ -56,6 +58,7 @@ export class Display {
     this.#withColumns = withColumns
     this.#state = state
     this.#view = view
+    this.#spikes = new SpikeWatch(folder, (text) => this.note(text))
     this.#history = new HistoryFeed(
       folder,
       (record) => this.#recall(record),
@@ -105,6 +108,7 @@ export class Display {
     if (record.type === 'text' && record.learned !== undefined) this.#hasConversations = true
     if (!this.#silent) this.#view.record(this.#state, record)
     if (!('isPrivate' in record)) this.page?.record(this.#state, record)
+    if (record.type === 'validated') this.#spikes.look(this.#state)
     if (record.type === 'text' && record.suggested !== undefined) this.#suggest(record.suggested)
   }
 
@@ -114,6 +118,7 @@ export class Display {
     this.#state = afterRecord(this.#state, record)
     if (isNews && !this.#silent && !this.#json) this.#view.record(this.#state, record)
     this.page?.record(this.#state, record)
+    if (isNews && record.type === 'validated') this.#spikes.look(this.#state)
   }
 
   /** Suggests training on other columns. It does so only once, although every peer reads the table. */
@@ -189,7 +194,8 @@ export class Display {
     const columns = this.#io.stdout.columns ?? 100
     const colors = colorsFor(this.#io.stdout, this.#io.env)
     const kept = existsSync(folder) ? folder : null
-    const lines = summaryLines(this.#state, { columns, colors, folder: kept, next, ...why })
+    const commands = next.concat(this.#spikes.command ?? [])
+    const lines = summaryLines(this.#state, { columns, colors, folder: kept, next: commands, ...why })
     this.#io.stdout.write(`${lines.join('\n')}\n`)
   }
 }

@@ -10,7 +10,7 @@ import { afterRecord, beforeResuming } from '../../views/state/fold.js'
 import type { SwarmState } from '../../views/state/swarm-state.js'
 
 // The record types that matter across sessions. Matching them as text avoids parsing every step of a long run.
-const lastingTypes = ['applied', 'validated', 'best', 'answers']
+const lastingTypes = ['applied', 'validated', 'best', 'answers', 'changed']
 const lasting = new RegExp(`"type":"(${lastingTypes.join('|')})"`)
 
 /** The state after the earlier records in a run folder; `state` itself if there are none. */

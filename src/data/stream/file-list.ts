@@ -45,12 +45,20 @@ const sourceSchema = z.strictObject({
   /** The hashes of the pieces that are held out. No source of the run is trained on them. */
   heldOut: z.array(z.number()),
   files: z.array(fileSchema).min(1),
+  /** Set if its passages keep the length of an earlier stage, because cursors count them. */
+  passageBytes: positive.optional(),
+  /** The most tokens that one of its shards skips at the start of a stage. */
+  mostSkipped: z.int().nonnegative().optional(),
+  /** Set if it came after training had begun, so that copies of what it holds out may have been trained on. */
+  isLate: z.literal(true).optional(),
 })
 
 const fileListSchema = z.strictObject({
   seed: z.number(),
   shards: z.int().positive(),
   sources: z.array(sourceSchema).min(1),
+  /** The sources of earlier stages, with their place in each shard. What they held out is still not trained on. */
+  dropped: z.array(sourceSchema.extend({ places: z.array(z.array(z.number())) })).optional(),
 })
 
 export type ListedFile = z.infer<typeof fileSchema>

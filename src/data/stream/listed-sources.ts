@@ -1,9 +1,11 @@
 // Opens the sources of a run's list of files, so that its shards can be read.
 
+import { clamp } from '../../base/statistics.js'
 import type { UserError } from '../../base/user-error.js'
 import type { BlockFormat } from '../../protocol/wire/block.js'
 import type { DataFile } from '../corpus/data-file.js'
-import type { FileList, ListedFile, OpenFile } from './file-list.js'
+import type { Tokenizer } from '../tokenizers/tokenizer.js'
+import type { FileList, ListedFile, ListedSource, OpenFile } from './file-list.js'
 import { pieceReader, type SourceReading } from './file-pieces.js'
 import { fitPieces, type Passages, passagesOf } from './passages.js'
 import { usualBytesPerToken } from './pieces.js'
@@ -24,13 +26,20 @@ export interface SourceAccess extends Omit<SourceReading, 'ids'>, Pick<StreamedS
 /** Within these bounds, each lane has two passages in a block. */
 const passageBytes = { least: 2 ** 12, most: 2 ** 15 }
 
+export const passageBytesOf = (source: ListedSource, blockTokens: number, tokenizer: Tokenizer): number =>
+  source.passageBytes ??
+  clamp(
+    (source.share * blockTokens * usualBytesPerToken(tokenizer)) / lanes / 2,
+    passageBytes.least,
+    passageBytes.most,
+  )
+
 export function listedSources(list: FileList, access: SourceAccess): StreamedSource[] {
   const { tokenizer, tokenize, format, cache, progress, onDamage } = access
-  const heldOut = new Set(list.sources.flatMap((source) => source.heldOut))
+  const heldOut = new Set([...list.sources, ...(list.dropped ?? [])].flatMap((source) => source.heldOut))
   return list.sources.map((source, i) => {
     const read = pieceReader({ ...access, ids: source.ids })
-    const inBlock = source.share * format.blockTokens * usualBytesPerToken(tokenizer)
-    const length = Math.max(passageBytes.least, Math.min(passageBytes.most, inBlock / lanes / 2))
+    const length = passageBytesOf(source, format.blockTokens, tokenizer)
     const cached = new Map<ListedFile, Promise<Unpacked>>()
     const unpackedOnce = (listed: ListedFile, file: DataFile): Promise<Unpacked> => {
       const made = cached.get(listed) ?? unpacked(file, read, cache, (share) => progress(file, share))
@@ -53,6 +62,7 @@ export function listedSources(list: FileList, access: SourceAccess): StreamedSou
     }
     return {
       share: source.share,
+      mostSkipped: source.mostSkipped,
       sections: sectionsOf(source, list),
       passagesOf: passagesIn,
       tokenize,

@@ -15,6 +15,8 @@ import { bytesIn } from './windows.js'
 
 export interface StreamedSource {
   readonly share: number
+  /** The largest offset that goes on into later passages. Workers make cursors too, and must not cause endless reading. */
+  readonly mostSkipped?: number
   /** For each shard and lane. */
   readonly sections: readonly (readonly (readonly Section[])[])[]
   readonly passagesOf: (section: Section) => Passages
@@ -105,10 +107,41 @@ export const placesAfter = (all: readonly (readonly Section[])[], wasRead: (sect
   ]),
 ]
 
+/** Where the part of each source ends in a block of plain text. */
+function endsInBlock(sources: readonly { readonly share: number }[], blockTokens: number): number[] {
+  let share = 0
+  return sources.map((source, i) => {
+    share = i === sources.length - 1 ? 1 : share + source.share
+    return Math.round(share * blockTokens)
+  })
+}
+
+/** No passage of plain text has more tokens. */
+const longestPassage = 2 ** 16
+
+/** Each source's part of the cursor that lies some blocks of plain text after this one. No file has to be read for that. */
+export function placesOfSources(
+  sources: readonly Pick<StreamedSource, 'share' | 'mostSkipped'>[],
+  places: readonly number[],
+  blockTokens: number,
+  blocks: number,
+): number[][] {
+  return endsInBlock(sources, blockTokens).map((end, i, ends) => {
+    const own = Array.from({ length: placesOfSource }, (_, at) => places[i * placesOfSource + at] ?? 0)
+    const offset = Math.min(own[1], Math.max(longestPassage, sources[i].mostSkipped ?? 0))
+    return own.with(1, offset + blocks * (end - (ends[i - 1] ?? 0)))
+  })
+}
+
+export const offsetIn = (places: readonly number[]): number => places[1]
+
+/** A source's part of the cursor at the start of a shard. */
+export const firstPlaces: readonly number[] = new Array<number>(placesOfSource).fill(0)
+
 class SourceReader {
   /** How often it has come to the end of a shard's sections. */
   passes: number
-  /** The place in the current passage up to which it is in earlier blocks. */
+  /** The place in the current passage up to which it is in earlier blocks. At the start of a stage, it may lie beyond that passage. */
   #offset: number
   #lanes: readonly Lane[]
 
@@ -140,9 +173,11 @@ class SourceReader {
       const lane = this.#behind()
       const turn = await lane?.turn()
       const { taken } = filling
+      const length = turn?.tokens.length ?? 0
+      const beyond = this.#offset <= (this.source.mostSkipped ?? 0) ? Math.max(0, this.#offset - length) : 0
       const rest = turn === undefined ? null : filling.take(turn.tokens, this.#offset)
-      if (filling.taken > taken) passesAtLastToken = this.passes
-      this.#offset = rest ?? 0
+      if (filling.taken > taken || (this.#offset > 0 && length > 0)) passesAtLastToken = this.passes
+      this.#offset = rest ?? beyond
       if (rest === null) lane?.advance(turn)
       if (lane !== undefined) continue
       this.passes++
@@ -234,12 +269,9 @@ export class ShardReader {
       return rows.tokens
     }
     const tokens = tokensIn(isWide, new ArrayBuffer(blockTokens * bytesOfToken(isWide)))
-    let share = 0
-    for (const [i, reader] of readers.entries()) {
-      const begin = Math.round(share * tokens.length)
-      share = i === readers.length - 1 ? 1 : share + this.sources[i].share
-      await reader.fill(new TextFilling(tokens.subarray(begin, Math.round(share * tokens.length))))
-    }
+    const ends = endsInBlock(this.sources, blockTokens)
+    for (const [i, reader] of readers.entries())
+      await reader.fill(new TextFilling(tokens.subarray(ends[i - 1] ?? 0, ends[i])))
     return tokens
   }
 }

@@ -2,7 +2,7 @@
 
 import { mean, sum } from '../../base/statistics.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
-import { batchesIn, type RecordOf, recordsOf, timeOf } from '../../protocol/records.js'
+import { batchesIn, changesIn, type RecordOf, recordsOf, timeOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { resolveModel } from '../../training/model/config.js'
 import { llamaLayout, resolveLlama } from '../../training/model/llama-sizes.js'
@@ -95,10 +95,7 @@ export function measuresOf(records: readonly EventRecord[], end?: End): Measures
   // A time limit can end a run before its first round.
   const beganAt = assigned.length === 0 ? 0 : minimum(assigned.map(timeOf))
   const staleness = applied.map((record) => record.staleness)
-  const curve = curveOf(records, applied, {
-    beganAt,
-    perUpdate: finished.tokens / Math.max(1, finished.steps),
-  })
+  const curve = curveOf(records, applied, beganAt, tokensBy([...changesIn(records), finished]))
   const updates = Math.floor(sum(applied.map(batchesIn)))
   const trainTokens = started.at(0)?.trainTokens
   const { judged = finished.versions } = finished
@@ -161,7 +158,8 @@ export function firstOf<One extends EventRecord>(
 function curveOf(
   records: readonly EventRecord[],
   work: readonly Applied[],
-  { beganAt, perUpdate }: { readonly beganAt: number; readonly perUpdate: number },
+  beganAt: number,
+  tokensAfter: (updates: number) => number,
 ): readonly Point[] {
   const madeAt = new Map(
     firstOf(recordsOf(records, 'applied'), ({ version }) => version).map((record) => [
@@ -171,24 +169,36 @@ function curveOf(
   )
   const validated = new Map(recordsOf(records, 'validated').map(({ version, loss }) => [version, loss]))
   const contributed = firstOf(recordsOf(records, 'contributed'), ({ assignment }) => assignment)
+  const wentBack = new Set(changesIn(records).map(({ version }) => version + 1))
   const stepsUntil = totalUntil(work, batchesIn)
   const bytesUntil = totalUntil(contributed, ({ bytes }) => bytes)
   return [...validated]
     .sort(([a], [b]) => a - b)
     .map(([version, loss]) => {
-      const at = madeAt.get(version) ?? beganAt
+      // No contribution has made the version with which a run goes back.
+      const at =
+        madeAt.get(version) ?? (wentBack.has(version) ? madeAt.get(version - 1) : undefined) ?? beganAt
       const updates = stepsUntil(at)
       const seconds = (at - beganAt) / 1000
       // JSON can represent a loss that is not a number only as null.
       return {
         version,
         updates,
-        tokens: updates * perUpdate,
+        tokens: tokensAfter(updates),
         seconds,
         bytes: bytesUntil(at),
         loss: loss ?? Infinity,
       }
     })
+}
+
+/** Interpolates the tokens between known points, as the steps of each stage may have another size. */
+const tokensBy = (known: readonly Pick<End, 'steps' | 'tokens'>[]) => (updates: number) => {
+  const from = known.slice(0, -1).findLast(({ steps }) => steps < updates) ?? { steps: 0, tokens: 0 }
+  const to = known.find(({ steps }) => steps >= updates) ?? known[known.length - 1]
+  return (
+    from.tokens + (updates - from.steps) * ((to.tokens - from.tokens) / Math.max(1, to.steps - from.steps))
+  )
 }
 
 /** Returns a function for the total up to a given time, which must be called with increasing times. */

@@ -30,10 +30,17 @@ const amountTitles: Readonly<Record<Amount, string>> = {
 
 const [plotWidth, plotHeight] = [380, 240]
 
+/** The place of a change in a run. */
+export interface Mark {
+  readonly x: number
+  readonly label: string
+}
+
 /** @param whatLoss name of the loss */
 export function lossChart(
   lines: readonly Series<readonly LossPoint[]>[],
   amount: Amount,
+  marks: readonly Mark[],
   whatLoss = 'validation loss',
 ): Chart {
   const values = lines.flatMap(({ method, panel, of }) => of.map((point) => ({ method, panel, ...point })))
@@ -62,6 +69,12 @@ export function lossChart(
           encoding: { x, y: y('low'), y2: { field: 'high' }, color },
         },
         { mark: { type: 'line', clip: true }, encoding: { x, y: y('mean'), color } },
+        ...(marks.length === 0
+          ? []
+          : [
+              { mark: { type: 'rule', strokeDash: [4, 4], color: 'gray' }, encoding: { x } },
+              { mark: { type: 'text', y: -6 }, encoding: { x, text: { field: 'label' } } },
+            ].map((layer) => ({ ...layer, data: { values: marks } }))),
       ],
     }),
   }

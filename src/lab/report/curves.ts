@@ -3,7 +3,15 @@
 import { sum } from '../../base/statistics.js'
 import { sourceMetrics } from '../../peer/history/tensorboard-format.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
-import { batchesIn, type RecordOf, recordsOf, timeOf, trainingLossOf } from '../../protocol/records.js'
+import {
+  batchesIn,
+  changesIn,
+  type RecordOf,
+  recordsOf,
+  timeOf,
+  trainingLossOf,
+} from '../../protocol/records.js'
+import type { Change } from '../../protocol/swarmfile/genesis.js'
 import type { Measures, Point } from '../experiments/measures.js'
 import { minimum } from '../experiments/statistics.js'
 
@@ -20,6 +28,8 @@ export interface Curves {
   readonly points: readonly CurvePoint[]
   /** The names of the sources, if the run has trained on a mixture. */
   readonly sources: readonly string[]
+  /** What the founder has changed, each with the last point before it. */
+  readonly changes: readonly (Change & { readonly point: CurvePoint })[]
 }
 
 /** @param isTrainingLoss whether training losses stand in for validations */
@@ -51,6 +61,10 @@ export function curvesOf(
     beganAt: minimum((assigned.length > 0 ? assigned : records).map(timeOf)),
     points,
     sources: [...sources],
+    changes: changesIn(records).flatMap((change) => {
+      const point = points.findLast(({ version }) => version <= change.version)
+      return point === undefined ? [] : { ...change, point }
+    }),
   }
 }
 

@@ -5,6 +5,7 @@ import { sum } from '../../base/statistics.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { batchesIn, recordsOf, timeOf, trainingLossOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+import { tokensAfter } from '../../protocol/swarmfile/schedule.js'
 import { isUnvalidated } from '../../views/state/held-out.js'
 import { type End, firstOf } from '../experiments/measures.js'
 import { maximum } from '../experiments/statistics.js'
@@ -98,7 +99,7 @@ function endSoFar(records: readonly EventRecord[]): End {
     versions: versions('applied'),
     judged: versions('validated'),
     steps,
-    tokens: Math.round(steps * (recordsOf(records, 'run-started')[0]?.tokensPerStep ?? 0)),
+    tokens: Math.round(tokensAfter(steps, recordsOf(records, 'run-started').at(-1) ?? { tokensPerStep: 0 })),
     interClusterBytes: sum(topologyOf(records).clusters.map(({ bytes }) => bytes)),
   }
 }

@@ -10,7 +10,15 @@ import { type Amount, amounts } from '../experiments/curve.js'
 import type { Row } from '../experiments/row.js'
 import { markdownTable } from '../experiments/table.js'
 import { answersSection } from './answers.js'
-import { type Chart, lossChart, type Series, stalenessChart, timelineChart, topologyChart } from './charts.js'
+import {
+  type Chart,
+  lossChart,
+  type Mark,
+  type Series,
+  stalenessChart,
+  timelineChart,
+  topologyChart,
+} from './charts.js'
 import type { Comparison } from './comparison.js'
 import { csvOf, writeEvents } from './curve-files.js'
 import { pngOf, printTheme, svgOf } from './draw.js'
@@ -96,6 +104,7 @@ function chartsOf(subjects: readonly Subject[]): readonly Chart[] {
     lossChart(
       each(({ measures }) => lossLine(measures, amount)),
       amount,
+      marksOf(subjects, amount),
       unvalidated === 0 ? undefined : unvalidated === subjects.length ? 'training loss' : 'loss',
     )
   return [
@@ -116,6 +125,12 @@ function chartsOf(subjects: readonly Subject[]): readonly Chart[] {
   ]
 }
 
+/** The stages of a single run, by their numbers. Those of several runs could not be told apart. */
+const marksOf = ([{ curves }, ...others]: readonly Subject[], amount: Amount): Mark[] =>
+  others.length > 0
+    ? []
+    : curves[0].changes.map(({ point, stage }) => ({ x: point[amount], label: `${stage}` }))
+
 /** A panel for each subject, with the losses of its first seed. */
 function sourceChart(subjects: readonly Subject[]): Chart {
   const lines = subjects.flatMap(({ name, curves: [{ sources, points }] }) =>
@@ -127,7 +142,11 @@ function sourceChart(subjects: readonly Subject[]): Chart {
       }),
     })),
   )
-  return { ...lossChart(lines, 'tokens'), name: 'loss-by-source', title: 'Validation loss of each source' }
+  return {
+    ...lossChart(lines, 'tokens', marksOf(subjects, 'tokens')),
+    name: 'loss-by-source',
+    title: 'Validation loss of each source',
+  }
 }
 
 /** One subject for each distribution of peers over clusters. */

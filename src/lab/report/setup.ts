@@ -5,16 +5,18 @@ import { builtinName } from '../../data/corpus/corpus.js'
 import { isHubReference } from '../../data/hub/reference.js'
 import { ownFile } from '../../peer/join/founding.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
-import { type RecordOf, recordsOf, timeOf } from '../../protocol/records.js'
+import { changesIn, type RecordOf, recordsOf, timeOf } from '../../protocol/records.js'
 import { checked } from '../../protocol/swarmfile/parse.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import type { StopConfig } from '../../protocol/swarmfile/stop-schema.js'
+import { type TimeSpent, timeUses } from '../../protocol/wire/time-spent.js'
 import { span } from '../../views/format/clock.js'
 import { bytes, count } from '../../views/format/format.js'
 import { modelName } from '../../views/format/model-text.js'
 import { recipeText } from '../../views/format/recipe-text.js'
+import { bottleneckText, percentagesOf, timeAfter } from '../../views/state/bottleneck.js'
 import { laterTuned } from '../../views/state/fold.js'
 import { maximum } from '../experiments/statistics.js'
 import { topologyOf } from './topology.js'
@@ -31,6 +33,10 @@ const maxValues = 4
  */
 export function setupOf(records: readonly EventRecord[], written: unknown): Setup {
   const [{ config, parameters, base }] = recordsOf(records, 'run-started')
+  const changes = changesIn(records).map(({ stage, version, what }) => [
+    `stage ${stage}`,
+    `after version ${version}: ${what.join('; ')}`,
+  ])
   const rule = recordsOf(records, 'stop-rule').at(-1)
   const { peers, clusters } = topologyOf(records)
   const { swarm } = written === null ? { swarm: null } : checked(written)
@@ -42,8 +48,19 @@ export function setupOf(records: readonly EventRecord[], written: unknown): Setu
       swarm?.run.data.corpus,
     ),
     ...recipeWords(records, config as Partial<RunConfig>),
+    ...Object.fromEntries(changes),
     peers: `${peers.length} in ${clusters.length === 1 ? 'one cluster' : `the clusters ${clusters.map(({ name }) => name).join(', ')}`}`,
     ...(swarm !== null && { 'seconds per step': paceWords(swarm), links: linkWords(swarm) }),
+  }
+}
+
+/** Where the time of a run's machines has gone since their last starts. */
+export function timeWords(records: readonly EventRecord[]): Setup {
+  const rows = records.reduce(timeAfter, [])
+  const sharesOf = (ms: TimeSpent) => percentagesOf(ms).map((share, at) => `${timeUses[at]} ${share} %`)
+  return {
+    ...Object.fromEntries(rows.map(({ name, ms }) => [`time of ${name}`, sharesOf(ms).join(', ')])),
+    ...(rows.length > 0 && { bottleneck: bottleneckText(rows) }),
   }
 }
 

@@ -19,7 +19,7 @@ import { type CompletedRecords, completeRecords, holdsNothingOut } from './parti
 import { roundsOf, type TrainedRound } from './rounds.js'
 import { recordsOfRun, withoutLocalDetail } from './run-records.js'
 import { emulatedSettings, recordedSettings, type Settings } from './settings.js'
-import { type Setup, setupOf } from './setup.js'
+import { type Setup, setupOf, timeWords } from './setup.js'
 import { type Topology, topologyOf } from './topology.js'
 
 /** A row of the table, with the data of its runs. */
@@ -114,6 +114,7 @@ function subjectOfRun({ records, end, alone }: CompletedRecords, name: string): 
     isTrainingLoss,
     setup: {
       ...setup,
+      ...timeWords(records),
       ...(isOwnAccount && { peers: `${alone.join(', ')}, and others without records in this folder` }),
       ...(end !== undefined && !isOwnAccount && { 'so far': `${end.versions} versions` }),
     },

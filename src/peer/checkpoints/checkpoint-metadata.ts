@@ -1,4 +1,5 @@
 // Builds the metadata of a checkpoint, which describes the model, tokenizer and origin of its parameters.
+
 import type { RunId, Version } from '../../base/ids.js'
 import { chatml, chatmlFor } from '../../data/chat/chatml.js'
 import type { Tokenizer } from '../../data/tokenizers/tokenizer.js'
@@ -6,6 +7,7 @@ import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import { portableModel } from '../../training/model/custom/load.js'
 import type { RunFigures } from '../setup.js'
 import type { CheckpointMetadata } from './checkpoints.js'
+import type { TrainingFacts } from './training-facts.js'
 
 export interface MetadataSource {
   readonly id: RunId
@@ -13,11 +15,18 @@ export interface MetadataSource {
   readonly figures: Pick<RunFigures, 'model'>
   /** The run's tokenizer; null if the run does not train on text. */
   readonly tokenizer: Tokenizer | null
+  readonly training?: (version: Version) => TrainingFacts
 }
 
 /** @param loss null if this version was not validated */
 export function metadataOf(
-  { id, genesis: { run, data, warmStart, base, frozen }, figures: { model }, tokenizer }: MetadataSource,
+  {
+    id,
+    genesis: { run, data, warmStart, base, frozen },
+    figures: { model },
+    tokenizer,
+    training,
+  }: MetadataSource,
   version: Version,
   loss: number | null,
   firstLoss: number | null = null,
@@ -36,7 +45,11 @@ export function metadataOf(
     ...(specialTokens !== undefined && { specialTokens }),
     ...(frozen !== undefined && { adapted: { adapter: run.adapter, frozen } }),
     // A run that started from parameters has a base, even if its genesis does not name it.
-    origin: { base: base ?? (warmStart === undefined ? undefined : {}), data },
+    origin: {
+      base: base ?? (warmStart === undefined ? undefined : {}),
+      data,
+      ...(training && { training: training(version) }),
+    },
   }
 }
 

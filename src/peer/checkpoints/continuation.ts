@@ -12,6 +12,7 @@ import { type Genesis, originsOf, readingSchema } from '../../protocol/swarmfile
 import { innerSchema } from '../../protocol/swarmfile/inner-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+import { tokensAfter } from '../../protocol/swarmfile/schedule.js'
 import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
 import { architectureOf } from '../../training/model/kinds.js'
 import { type FittedText, type Launch, withPretrainingPlan } from '../dataset/fitted-run.js'
@@ -32,28 +33,36 @@ const progressSchema = z.object({
 
 export type Progress = z.infer<typeof progressSchema>
 
-type ReadRun = Pick<Genesis, 'run' | 'data' | 'reading' | 'priorTokens'>
+type ReadRun = Pick<Genesis, 'run' | 'data' | 'reading' | 'priorTokens' | 'handover'>
 
 /** Whether a new run can go on from where this one stopped reading. Only whole models on plain text are continued. */
 const canContinue = ({ run, data }: ReadRun): boolean =>
   isOfLanguage(run.model) && (run.adapter ?? data.packing) === undefined && !isPrivate(run)
 
 /** What a checkpoint records; undefined for a run that cannot be continued. */
-export function progressOf(genesis: ReadRun, { shards, steps }: LedgerState): Progress | undefined {
+export function progressOf(genesis: ReadRun, ledger: LedgerState): Progress | undefined {
   if (!canContinue(genesis)) return undefined
-  const { run, data } = genesis
+  const { run, priorTokens = 0, handover } = genesis
   const context = predictionsOf(run.model)
-  const reading = shards.map(({ reserved, cursor: known }, shard) => {
+  const tokensFrom = priorTokens + (handover?.tokensFrom ?? 0) - (handover?.abandonedTokens ?? 0)
+  const tokens = Math.round(
+    tokensAfter(ledger.steps, { tokensPerStep: run.inner.batch * context, tokensFrom }),
+  )
+  return { method: run.inner.method, seed: run.seed, context, tokens, reading: readingOf(genesis, ledger) }
+}
+
+/** How far a run on plain text has read each shard. */
+export function readingOf(genesis: ReadRun, { shards }: LedgerState): Progress['reading'] {
+  const { run, data } = genesis
+  return shards.map(({ reserved, cursor: known }, shard) => {
     const origin = genesis.reading?.[shard]
-    const tokens = Math.ceil(reserved) * run.inner.batch * context
+    const tokens = Math.ceil(reserved) * run.inner.batch * predictionsOf(run.model)
     if (data.stream === undefined) return { tokens: tokens + (origin?.tokens ?? 0) }
     const { blockTokens } = data.stream
     const { block, places } = known ?? originsOf(genesis)?.[shard] ?? firstCursor
     // The rows of a block are shuffled, so one that has been begun counts as read.
     return { places: [...places], tokens: (Math.ceil(tokens / blockTokens) - block) * blockTokens }
   })
-  const tokens = (genesis.priorTokens ?? 0) + steps * run.inner.batch * context
-  return { method: run.inner.method, seed: run.seed, context, tokens, reading }
 }
 
 /** The settings of a new run, and where it begins to read if it continues another. */
@@ -93,9 +102,9 @@ export async function continuationOf(
       priorTokens: before.tokens,
     }
   }
+  const inOrder = `To go on after them, it needs the same files, and --set run.seed=${before.seed} --set run.data.shards=${before.reading.length}. Or extend that run with --resume.`
+  const remixed = 'To go on after them, resume that run instead: --resume takes other weights and sources.'
   if (await hasStoredSources(streamPaths(dirname(checkpoint)), run.data.corpus))
-    listener.warn(
-      `${mayRepeat} To go on after them, it needs the same files, and --set run.seed=${before.seed} --set run.data.shards=${before.reading.length}. Or extend that run with --resume.`,
-    )
+    listener.warn(`${mayRepeat} ${hasSameOrder ? remixed : inOrder}`)
   return { run }
 }

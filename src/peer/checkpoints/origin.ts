@@ -1,4 +1,5 @@
-// The provenance of a model: the base model that its run started from, and the size of the run's dataset.
+// The provenance of a model: the base model that its run started from, the size of the run's dataset, and its training.
+
 import { readFile } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
 import { parse } from 'yaml'
@@ -9,6 +10,7 @@ import { chatFactsSchema } from '../../protocol/swarmfile/data-schema.js'
 import { publicAddress } from '../pretrained/hub-model.js'
 import { objectsIn } from '../pretrained/pretrained-tokens.js'
 import type { CheckpointMetadata } from './checkpoints.js'
+import { trainingSchema } from './training-facts.js'
 
 /** The tag by which skein recognises the model cards of its own exports. */
 export const SKEIN_TAG = 'skein'
@@ -28,6 +30,7 @@ const originSchema = z.object({
       packing: z.object({ conversations: z.number(), heldOut: z.number() }).optional(),
     })
     .optional(),
+  training: trainingSchema.optional(),
 })
 
 export type Origin = z.infer<typeof originSchema>

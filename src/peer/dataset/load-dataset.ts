@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import { builtinCorpus, builtinName, isLarge, readCorpus } from '../../data/corpus/corpus.js'
+import { rootOf } from '../../data/corpus/files.js'
 import { checkReadable } from '../../data/corpus/readable-share.js'
 import {
   type CorpusListener,
@@ -14,6 +15,8 @@ import { textCacheFolder } from '../../data/corpus/text-builder.js'
 import { dataManifest, readerStamp } from '../../data/manifest.js'
 import { openSamples } from '../../data/samples/open-samples.js'
 import { type SplitOptions, splitCorpus } from '../../data/splits/split.js'
+import type { ListedSource } from '../../data/stream/file-list.js'
+import { listedFile } from '../../data/stream/listing.js'
 import type { FoundSource } from '../../data/stream/source-sampler.js'
 import { isBuiltinTokenizer, openRunTokenizer, openTokenizer } from '../../data/tokenizers/open-tokenizer.js'
 import { overrideTokenizer, type Tokenizer } from '../../data/tokenizers/tokenizer.js'
@@ -39,6 +42,10 @@ export interface LoadOptions {
   readonly mayStream?: boolean
   /** Set if a run has begun on this dataset, so that it is not refused for what cannot be read. */
   readonly isInUse?: boolean
+  /** Set if a stream goes on with some of its sources, however small they are. */
+  readonly keepsStreaming?: boolean
+  /** For each source, the files that it is limited to, because the run has listed it before. */
+  readonly known?: readonly (ListedSource | undefined)[]
 }
 
 /**
@@ -53,14 +60,14 @@ export async function loadDataset(
   run: RunConfig,
   corpus: string,
   listener = silentListener,
-  { texts = textCacheFolder(process.env), packing: known, mayStream = false, isInUse }: LoadOptions = {},
+  { texts = textCacheFolder(process.env), packing: known, isInUse, ...streaming }: LoadOptions = {},
 ): Promise<Dataset> {
   const looks: CorpusSummary[] = []
   const { surveyed, ...read } = await readDataset(
     run,
     corpus,
     { ...listener, found: (look) => looks.push(look) },
-    { texts, mayStream },
+    { texts, ...streaming },
   )
   if (known !== 'none' && !isInUse) looks.forEach(checkReadable)
   const isPacked = read.tokens.masksPrompts && known !== 'none'
@@ -80,7 +87,7 @@ async function readDataset(
   run: RunConfig,
   corpus: string,
   listener: CorpusListener,
-  { texts, mayStream }: Required<Pick<LoadOptions, 'texts' | 'mayStream'>>,
+  { texts, mayStream = false, keepsStreaming, known = [] }: LoadOptions & { readonly texts: string },
 ): Promise<Dataset & { readonly surveyed?: Surveyed }> {
   const { data, model } = run
   await loadCustomModel(model)
@@ -98,12 +105,17 @@ async function readDataset(
   if (corpus === builtinName) return builtinDataset(tokenizer, splitting, listener)
   const sources: FoundSource[] = []
   const named = mayStream && !existsSync(corpus) ? sourcesOf(corpus) : [{ corpus, weight: 1 }]
-  for (const source of named) {
-    const found = await corpusSource({ ...data, corpus: source.corpus, mayStream }, listener, tokenizer)
+  for (const [at, source] of named.entries()) {
+    const place = known[at]?.address ?? source.corpus
+    const found = limitedTo(
+      known[at],
+      await corpusSource({ ...data, corpus: place, mayStream }, listener, tokenizer),
+      place,
+    )
     sources.push({ ...source, files: data.heldOut === 0 ? withoutTestSet(found) : found })
   }
   const [{ files }] = sources
-  if (mustStream(run, sources) || (mayStream && suitsStreaming(run, sources))) {
+  if (keepsStreaming || mustStream(run, sources) || (mayStream && suitsStreaming(run, sources))) {
     const onCorpus = { ...run, data: { ...data, corpus } }
     const streamed = await surveyedDataset(onCorpus, sources, tokenizer, listener, texts)
     if (streamed !== null) return streamed
@@ -135,6 +147,14 @@ async function builtinDataset(
     ...(given.startOfText !== undefined && { rules: 8 }),
   }
   return { tokens, tokenizer, manifest, source: corpus.source }
+}
+
+/** Leaves out the files that have been added to a local source. One on the hub is read at its commit. */
+function limitedTo(listed: ListedSource | undefined, files: CorpusSource, corpus: string): CorpusSource {
+  if (listed === undefined || listed.address !== undefined) return files
+  const paths = new Set(listed.files.map(({ path }) => path))
+  const root = rootOf(corpus)
+  return { ...files, train: files.train.filter((file) => paths.has(listedFile(file, root, files.ids).path)) }
 }
 
 /** A test set is still excluded from training, because `skein eval` uses it. */

@@ -3,9 +3,10 @@
 
 import { randomBytes } from 'node:crypto'
 import { constants, existsSync, readdirSync } from 'node:fs'
-import { open, stat } from 'node:fs/promises'
+import { copyFile, open, readFile, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
+import type { Version } from '../../base/ids.js'
 import type { HistoryAnswer, HistoryPiece, HistoryRequest } from '../../protocol/ports/history.js'
 import { MAX_SESSIONS, PIECE_BYTES, sessionSchema } from '../../protocol/wire/history.js'
 import { ensureFolder } from '../store/versioned-files.js'
@@ -59,3 +60,22 @@ export async function savePiece(
   const file = await open(sessionPath(folder, session), constants.O_WRONLY | constants.O_CREAT)
   await file.write(bytes, 0, bytes.length, offset).finally(() => file.close())
 }
+
+/**
+ * Moves the records of the versions after this one to another folder, because a next stage gives their numbers to others.
+ * Every machine cuts a session at the same byte, so their copies still agree.
+ */
+export async function abandonAfter(version: Version, folder: string, aside: string): Promise<void> {
+  for (const session of sessionsIn(folder)) {
+    const path = sessionPath(folder, session)
+    // In latin1, a character's index is that of its byte.
+    const text = await readFile(path, 'latin1')
+    const first = text.matchAll(versioned).find(([, made]) => Number(made) > version)
+    if (first === undefined) continue
+    await ensureFolder(aside)
+    await copyFile(path, sessionPath(aside, session))
+    await truncate(path, first.index)
+  }
+}
+
+const versioned = /^.*?"type":"(?:applied|validated)".*?"version":(\d+)/gm

@@ -5,16 +5,16 @@ import { join } from 'node:path'
 import { mean } from '../../base/statistics.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { type RecordOf, timeOf } from '../../protocol/records.js'
+import { type TokenCount, tokensAfter } from '../../protocol/swarmfile/schedule.js'
 import { ensureFolder } from '../store/versioned-files.js'
-import { headerEvent, metricEvents, sourceMetrics } from './tensorboard-format.js'
+import { changeMetrics, headerEvent, metricEvents, sourceMetrics } from './tensorboard-format.js'
 
 /** A point is the mean over the steps of this much time, which keeps a day's file at a few megabytes. */
 const pointMs = 10_000
 
-export interface TensorBoardParts {
+/** The tokens of a step are zero if they are unknown, as for a user's loop. */
+export interface TensorBoardParts extends TokenCount {
   readonly folder: string
-  /** The number of tokens in a step; zero if that is unknown, as for a user's loop. */
-  readonly tokensPerStep: number
   /** The steps of all workers that the run has applied. */
   readonly runSteps: () => number
   readonly warn: (message: string) => void
@@ -50,6 +50,7 @@ export class LiveTensorBoard {
         validation_loss: record.loss,
         ...sourceMetrics(record.sources),
       })
+    if (record.type === 'changed') this.#write(record, record.steps, changeMetrics(record))
     if (record.type === 'step-loss') {
       const isFirst = this.#sinceMs === null
       this.#sinceMs ??= timeOf(record) - record.ms
@@ -100,7 +101,7 @@ export class LiveTensorBoard {
     const seconds = timeOf(record) / 1000
     const events = metricEvents(
       seconds,
-      { by_steps: steps, ...(tokensPerStep > 0 && { by_tokens: steps * tokensPerStep }) },
+      { by_steps: steps, ...(tokensPerStep > 0 && { by_tokens: tokensAfter(steps, this.parts) }) },
       metrics,
     )
     // TensorBoard reads the files of a folder in the order of their names, so each start gets a new one.

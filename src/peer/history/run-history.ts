@@ -28,6 +28,7 @@ const repeated: readonly EventRecord['type'][] = [
   'stop-rule',
   'homes',
   'clusters',
+  'time-spent',
   'paused',
 ]
 
@@ -66,7 +67,9 @@ export class RunHistory {
       onFailure: this.#warn,
     })
     reporter.listen((record) => {
-      if (!repeated.includes(record.type) || parts.state().lead !== null) this.#add(record)
+      // A leader that is stopped reports the time of its machines after it has stepped down.
+      const isLate = record.type === 'time-spent' && this.#log !== null
+      if (!repeated.includes(record.type) || parts.state().lead !== null || isLate) this.#add(record)
     })
   }
 

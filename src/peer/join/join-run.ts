@@ -236,7 +236,7 @@ export async function joinRun(given: PeerOptions, inbox: Inbox, entering: JoinCo
   place.search = null
   const options = { ...given, swarm: given.swarm && withModelOfRun(genesis, given.swarm) }
   // With tickets, members don't compare configurations, because that would reveal another run's.
-  if (membership !== null && options.swarm !== null)
+  if (membership !== null && options.swarm !== null && genesis.handover === undefined)
     checkSameFile(genesis, options.swarm.run, options.swarm.name)
   checkEffects({ model: options.model ?? undefined }, options.listen, genesis.run)
   const cluster = await clusterOfJoiner(options, genesis, entering)

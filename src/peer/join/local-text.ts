@@ -24,6 +24,7 @@ import { datasetOfTokens, loadDataset } from '../dataset/load-dataset.js'
 import { loadOwnText, unfitted } from '../dataset/site-dataset.js'
 import { isStreamed } from '../dataset/stream/dataset-stream.js'
 import {
+  arrangedAs,
   fetchStreamFiles,
   knownStream,
   type StreamAccess,
@@ -113,8 +114,13 @@ async function commonText(
     // A holder only passes the list of files and the validation set on to peers that join.
     if (needsNoData(options, run)) return open('members')
     const own = { corpus: path, paths, isFounder: options.founder }
-    return open(corpus === null && isMissingHere(path) ? 'hub' : own).catch((error) => {
-      if (!(error instanceof UserError && mayBeOutdated)) throw error
+    return open(corpus === null && isMissingHere(path) ? 'hub' : own).catch(async (error) => {
+      if (!(error instanceof UserError)) throw error
+      // The founder may have changed the weights, or left sources out.
+      const arranged =
+        genesis.handover && !options.founder ? await arrangedAs(files.fileList, path, paths) : null
+      if (arranged !== null) return open({ ...own, corpus: arranged })
+      if (!mayBeOutdated) throw error
       reporter.warn(error.message)
       return open('hub')
     })

@@ -2,6 +2,8 @@
 // in the file are reported, and a request for something different is answered with the right way to get it.
 
 import { UserError } from '../../base/user-error.js'
+import { recipeChooses } from '../../protocol/recipe/choices.js'
+import { recipeKeys } from '../../protocol/recipe/keys.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
 import { layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
@@ -28,18 +30,21 @@ export function withOriginalConfig(
   founded: Genesis,
   swarm: SwarmFile,
   typed: readonly string[],
-  remedy = () => 'leave it out',
+  remedy: (key: string) => string = () => 'leave it out',
 ): Resumed {
   const genesis = { ...founded, run: withValues(founded.run, founded.written) }
   const asked = portableRun(swarm.run)
   const keys = typed.map((assignment) => assignment.slice(0, assignment.indexOf('=')).trim())
   for (const key of keys) {
     const [was, is] = [genesis.run, asked].map((run) => valueAt(run, key))
-    if (!isOfRun(key) || was === is) continue
+    const isChosen = recipeKeys.some(
+      (one) => key === `run.${one}` && recipeChooses(genesis.run, one) && !recipeChooses(asked, one),
+    )
+    if (!isOfRun(key) || (was === is && !isChosen)) continue
     throw new UserError(
       'usage',
-      `--set ${key}=${is}: the run in this folder was founded with ${was}, which cannot be changed`,
-      remedy(),
+      `--set ${key}=${is}: the run in this folder ${isChosen ? 'leaves that to the recipe' : `was founded with ${was}`}, which cannot be changed`,
+      remedy(key),
     )
   }
   const { stop: _, ...kept } = genesis.run
@@ -47,8 +52,9 @@ export function withOriginalConfig(
   const difference = runDifference(canonicalJson(kept), canonicalJson(now), ['in the run', 'in the file'])
   const isStopTyped = keys.some((key) => key === 'run.stop' || key.startsWith('run.stop.'))
   const run = placed(genesis, swarm.run, isStopTyped ? asked.stop : genesis.run.stop)
+  // A swarm file describes how its run began, and cannot know what the founder has changed since.
   const note =
-    difference === ''
+    difference === '' || founded.handover !== undefined
       ? null
       : `the swarm file has changed since the run was founded; the run keeps its original configuration: ${difference}`
   return { swarm: { ...swarm, run }, note }

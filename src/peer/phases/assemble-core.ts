@@ -18,6 +18,7 @@ import { Rounds } from '../runtime/rounds.js'
 import { StepExchanges } from '../runtime/step-exchange.js'
 import { SwarmPeer, type SwarmPeerParts } from '../runtime/swarm-peer.js'
 import { TeamGroups } from '../runtime/team-groups.js'
+import type { TimeMeter } from '../runtime/time-meter.js'
 import { OuterThreadDied } from '../state/outer-thread.js'
 import { vectorThread } from '../state/vector-thread.js'
 import type { StorableSnapshot } from '../store/snapshot.js'
@@ -41,8 +42,8 @@ export function assembleCore(
     ...parts,
     mesh,
     world,
-    log: identity.replica.log,
-    payloads: identity.replica.payloads,
+    log: timed(identity.replica.log, 'persist', account.time),
+    payloads: timed(identity.replica.payloads, 'put', account.time),
     snapshots: ownStates.snapshots,
     states: ownStates.states,
     corpus: peer.corpus,
@@ -107,7 +108,7 @@ export function assembleCore(
           })
     const rounds = new Rounds({
       ...shared,
-      records: workerFiles,
+      records: timed(workerFiles, 'save', account.time),
       newVector: workerFiles.newVector,
       exchanges: new StepExchanges({ mesh, world, clip: setup.run.inner.clip, hasRoom, isOfSite, groups }),
       run: setup.run,
@@ -116,6 +117,16 @@ export function assembleCore(
     if (record !== null) rounds.restore(record)
     return { rounds, apart: new ApartWork({ ...shared, setup, rounds, mesh, records: apart }) }
   }
+}
+
+/** Lets a store's method count as saving. */
+function timed<Key extends string, Store extends Record<Key, (...args: never[]) => Promise<void>>>(
+  store: Store,
+  key: Key,
+  time: TimeMeter,
+): Store {
+  const write = store[key].bind(store)
+  return Object.assign(store, { [key]: (...args: never[]) => time.saving(write(...args)) })
 }
 
 /** The known holders of the outer state, other than the peer itself. */

@@ -1,5 +1,6 @@
 // The fourth phase of a peer's start: it opens and times its engine, prepares replay, and restores its saved state.
 
+import type { Version } from '../../base/ids.js'
 import { programVersion } from '../../base/node/program-version.js'
 import type { DurableState } from '../../protocol/core/state.js'
 import type { WorkerRecord } from '../../protocol/inner/worker-record.js'
@@ -19,6 +20,7 @@ import { progressOf } from '../checkpoints/continuation.js'
 import { Evaluation } from '../checkpoints/evaluation.js'
 import { questionsOf } from '../checkpoints/questions.js'
 import { Results } from '../checkpoints/results.js'
+import { trainingOf } from '../checkpoints/training-facts.js'
 import { CorpusCopy } from '../dataset/fetched-corpus.js'
 import { declared, withoutText } from '../dataset/site-dataset.js'
 import { validationSize } from '../dataset/validation-size.js'
@@ -158,6 +160,7 @@ function withStores(peer: EnteredPeer): PeerWithStores {
     figures,
     tokenizer: dataset.tokenizer,
     folder: disk.run.checkpoints,
+    training: (version: Version) => trainingOf(effectiveGenesis, version, core.started?.driver.state),
     progress: () => {
       const ledger = core.started?.driver.state.replica?.ledger
       return ledger && progressOf(effectiveGenesis, ledger)
@@ -205,6 +208,7 @@ function reportStart(peer: PeerWithStores, parameters: number): void {
     vocabulary: figures.model.vocabulary,
     ...textLengthOf(effectiveGenesis),
     tokensPerStep: figures.tokensPerStep,
+    ...(figures.tokensFrom && { tokensFrom: figures.tokensFrom }),
     pass: figures.epochPlan,
     // A machine that stays resumes its folder even for a run that is new to it.
     resumed: options.checkedStage === undefined ? options.resume : entered.isKept,

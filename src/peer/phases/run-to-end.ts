@@ -35,6 +35,7 @@ export async function runToEnd(peer: RunningPeer, stop: AbortSignal): Promise<Pe
         stop,
       )
     if (driver.state.finishing !== null && !stop.aborted) await shareEnd(peer, stop)
+    monitor.status.reportTimes()
     peer.reporter.report(account.report(peer.mesh.traffic()))
     const outcome = ends.deserted ?? outcomeOf(ending, started.rounds.failure)
     const isOver = outcome.kind === 'finished'

@@ -6,7 +6,7 @@ import { entriesOf } from '../../base/records.js'
 import type { PeerSetup, RunEnd } from '../../protocol/core/state.js'
 import { RoundAborted } from '../../protocol/ports/trainer.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
-import { stageOf } from '../../protocol/swarmfile/stages.js'
+import { changeOf, stageOf } from '../../protocol/swarmfile/stages.js'
 import { validatesBetweenRounds } from '../../training/engine/names.js'
 import { markFinished } from '../checkpoints/finished-versions.js'
 import { revokedBetweenRuns } from '../group/founder-files.js'
@@ -60,7 +60,12 @@ export async function startCore(peer: PreparedPeer): Promise<RunningPeer> {
   const started: RealPeer = assembleCore(peer, {
     setup: { ...setupOf(peer), finishedBefore },
     fail,
-    observer: { stepped: (before, after) => history.stepped(before, after) },
+    observer: {
+      stepped: (before, after) => {
+        history.stepped(before, after)
+        peer.account.time.watch(after, entered.dataset.stream?.feed.wait !== undefined)
+      },
+    },
     report: (record) => {
       if (record.type === 'run-stopped') {
         if (ends.isRunStopped) return
@@ -86,6 +91,10 @@ export async function startCore(peer: PreparedPeer): Promise<RunningPeer> {
     state,
   })
   const board = openTensorBoard(peer, driver)
+  const change = changeOf(entered.genesis)
+  // Only the founder has the ledger of a stage before that has had a leader.
+  if (change && peer.held?.ledger.leader === null && peer.held.log.length === 0)
+    reporter.report({ type: 'changed', ...change })
   const monitor = startMonitor(peer, driver, ({ reason }) => {
     // Whoever has the swarm file may be continuing the run, and waits for the others.
     if (options.swarm !== null || ends.deserted !== null) return
@@ -158,6 +167,7 @@ function openTensorBoard(
   const board = new LiveTensorBoard({
     folder: join(disk.run.tensorboard, stage === 1 ? options.name : `${options.name}-stage-${stage}`),
     tokensPerStep: figures.tokensPerStep,
+    tokensFrom: figures.tokensFrom,
     runSteps: () => driver.state.replica?.ledger.steps ?? driver.state.runSteps,
     warn: (message) => reporter.warn(message),
   })
@@ -177,6 +187,7 @@ function startMonitor(peer: PreparedPeer, driver: Driver, deserted: (end: RunEnd
     run: entered.run,
     state: () => driver.state,
     traffic: () => mesh.traffic(),
+    timeSpent: () => peer.account.time.spent,
     reached: () => mesh.paths(),
     ask: (peer, brief) => mesh.status(peer, brief),
     report: reporter.report,

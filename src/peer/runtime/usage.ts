@@ -1,8 +1,10 @@
 // Collects a peer's usage statistics: its training time, its event-loop delay and its traffic.
+
 import type { FinalStats } from '../../protocol/core/messages.js'
 import type { Report } from '../../protocol/core/reports.js'
 import type { Traffic } from '../../protocol/ports/mesh.js'
 import type { StepProgress } from '../../protocol/ports/trainer.js'
+import { TimeMeter } from './time-meter.js'
 
 /** Measures how late the event loop runs. */
 export interface LoopDelay {
@@ -14,6 +16,7 @@ export interface LoopDelay {
 export type CountedTraffic = Pick<Traffic, 'sent' | 'received' | 'interClusterSent'>
 
 export class UsageMeter {
+  readonly time: TimeMeter
   #beganAt: number | null = null
   #endedAt: number | null = null
   #trainedMs = 0
@@ -23,7 +26,9 @@ export class UsageMeter {
   constructor(
     private readonly now: () => number,
     private readonly delay: LoopDelay | null = null,
-  ) {}
+  ) {
+    this.time = new TimeMeter(now)
+  }
 
   /** When the last round ended; null until then. */
   get endedAt(): number | null {
@@ -34,17 +39,20 @@ export class UsageMeter {
   begin(): void {
     if (this.#beganAt !== null) return
     this.#beganAt = this.now()
+    this.time.start()
     this.delay?.start()
   }
 
   /** Stops the clock after the last round, so that the final validation does not count as lost training time. */
   finish(): void {
     this.#endedAt ??= this.now()
+    this.time.stop()
     this.delay?.stop()
   }
 
-  stepped({ ms }: StepProgress): void {
-    this.trained(ms, 1)
+  stepped(step: StepProgress): void {
+    this.trained(step.ms, 1)
+    this.time.stepped(step)
   }
 
   /** Adds time spent in local steps, even if their result was lost. */
@@ -70,8 +78,10 @@ export class UsageMeter {
   }
 
   finalStats(traffic: CountedTraffic): FinalStats {
+    const { spent } = this.time
     return {
       type: 'farewell',
+      ...(spent && { timeSpent: spent }),
       utilisation: this.utilisation,
       emulated: this.emulated,
       bytesSent: { ...traffic.sent },

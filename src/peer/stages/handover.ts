@@ -8,38 +8,21 @@ import { keysOf } from '../../base/records.js'
 import { isArray } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import { keyPairOfIdentity } from '../../network/admission/signatures.js'
-import { handedOver, onOtherTokens, ruleOnResuming } from '../../protocol/core/ledger/handover.js'
-import { consumedSteps, type LedgerState } from '../../protocol/core/ledger/ledger.js'
-import { epochsAfter } from '../../protocol/recipe/epochs.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
-import { mayValidateOnTrained, stageOf } from '../../protocol/swarmfile/stages.js'
-import type { Dataset } from '../dataset/dataset.js'
 import { storeStreamFiles } from '../dataset/stream/known-stream.js'
 import { revokedBetweenRuns } from '../group/founder-files.js'
-import { emptyDataset } from '../holder.js'
-import { withStopRule } from '../join/founding.js'
-import { withData } from '../join/stored-files.js'
-import { runFigures } from '../setup.js'
 import { entryCodec } from '../state/durable-log.js'
 import { writeFileAtomically } from '../store/atomic.js'
 import { ReplicaLog } from '../store/replica-log.js'
 import { peerPaths, runPaths } from '../store/run-paths.js'
 import { saveSnapshot } from '../store/snapshot.js'
 import { flattenedState } from '../upgrade/hierarchy.js'
+import { nextStage, type StageChange } from './next-stage.js'
 import { changeStage } from './stage-change.js'
 import { peersIn } from './stage-folders.js'
-import { furthestReplica, type LastState, lastState } from './stored-replica.js'
+import { furthestReplica, type LastState, lastState, stateOfCheckpoint } from './stored-replica.js'
 import { asNextStage } from './succession.js'
-
-/** What the next stage changes. Whatever its genesis says about the model and the outer optimizer has to stay. */
-export interface StageChange {
-  readonly genesis: Genesis
-  /** Set if the stage has other tokens. */
-  readonly dataset?: Dataset
-  /** Where the shards of its stream begin, given the most tokens that one of them has read. */
-  readonly places?: (read: number) => readonly (readonly number[])[]
-}
 
 /** The founder's name and key, if it is among the peers of a folder. */
 export async function founderIn(folder: string, { founder }: Genesis) {
@@ -60,9 +43,9 @@ export async function handOver(folder: string, previous: Genesis, change: StageC
   const founder = await founderIn(folder, previous)
   if (founder === null) throw cannotHandOver(folder, 'its founder', "do this in the founder's folder")
   return changeStage(folder, async (next) => {
-    const { snapshot, close } = await stateIn(folder, previous)
+    const { snapshot, close } = await stateIn(folder, previous, change)
     try {
-      const { genesis, ledger } = await nextStage(folder, previous, snapshot.ledger, change)
+      const { genesis, ledger, fileList } = await nextStage(folder, previous, snapshot.ledger, change)
       const own = peerPaths(next, founder.name)
       await mkdir(own.root, { recursive: true })
       await saveSnapshot(own.snapshots, { ...snapshot, ledger })
@@ -72,7 +55,11 @@ export async function handOver(folder: string, previous: Genesis, change: StageC
       await log.close()
       const { stream, tokens } = change.dataset ?? {}
       if (stream && tokens && isArray(tokens.heldOut) && !isPrivate(genesis.run))
-        await storeStreamFiles(runPaths(next), stream, tokens.heldOut)
+        await storeStreamFiles(
+          runPaths(next),
+          { fileList: fileList ?? stream.fileList, times: stream.times },
+          tokens.heldOut,
+        )
       const { sign } = keyPairOfIdentity(founder.key)
       const revoked = keysOf({ ...ledger.revoked, ...(await revokedBetweenRuns(folder)) })
       return asNextStage(genesis, previous, sign, { revoked })
@@ -82,11 +69,12 @@ export async function handOver(folder: string, previous: Genesis, change: StageC
   })
 }
 
-async function stateIn(folder: string, genesis: Genesis): Promise<LastState> {
-  const flattened = await flattenedState(folder, genesis)
+async function stateIn(folder: string, genesis: Genesis, { backTo }: StageChange): Promise<LastState> {
+  const flattened = backTo ? null : await flattenedState(folder, genesis)
   if (flattened !== null) return flattened
   const replica = await furthestReplica(peersIn(folder))
-  if (replica !== null) return lastState(replica, genesis.run)
+  if (replica !== null)
+    return backTo ? stateOfCheckpoint(replica, genesis.run, backTo.path) : lastState(replica, genesis.run)
   throw cannotHandOver(folder, "the run's state", "copy a replica's folder into its folder peers")
 }
 
@@ -96,40 +84,3 @@ const cannotHandOver = (folder: string, lacks: string, remedy: string): UserErro
     `the run in ${folder} cannot go on as a next stage, because that folder does not have ${lacks}`,
     `${remedy}, or start a new run from its model with --from ${quoted(folder)}`,
   )
-
-/** If a step or an epoch gets another size, as many tokens and epochs remain as before. */
-async function nextStage(
-  folder: string,
-  previous: Genesis,
-  last: LedgerState,
-  { genesis: changed, dataset, places }: StageChange,
-): Promise<{ genesis: Genesis; ledger: LedgerState }> {
-  const ledger = handedOver(last, previous.founder)
-  const { version, steps } = ledger
-  const { continues: _, ...unsigned } = changed
-  const { firstStage = stageOf(previous), epochsFrom } = previous.handover ?? {}
-  const stop = ruleOnResuming(last, previous.run.stop)
-  const begun = (handover: Partial<Genesis['handover']>, rule = stop): Genesis => ({
-    ...withStopRule(unsigned, rule),
-    stopOfFile: previous.stopOfFile ?? previous.run.stop,
-    handover: { firstStage, version, epochsFrom, ...handover },
-  })
-  if (dataset === undefined)
-    return { ledger, genesis: begun(mayValidateOnTrained(previous) ? {} : { isValidationUnseen: true }) }
-  // Each site has its own shard, and counts its own epochs.
-  if (isPrivate(previous.run)) return { ledger, genesis: begun({}) }
-  const run = withData(folder, previous)
-  const was = runFigures({ ...previous, run }, await emptyDataset(run, previous.data))
-  const is = runFigures({ ...changed, run: withData(folder, changed) }, dataset)
-  const tokens = stop.tokens && Math.round(stop.tokens + steps * (is.tokensPerStep - was.tokensPerStep))
-  const { stream, packing } = changed.data
-  const blockRows = stream && stream.blockTokens / (packing?.context ?? is.model.predictions)
-  const begins = places?.(Math.max(...ledger.shards.map(consumedSteps)) * was.tokensPerStep)
-  return {
-    ledger: onOtherTokens(ledger, is.shardSizes, blockRows && blockRows / changed.run.inner.batch, begins),
-    genesis: begun(
-      { epochsFrom: steps - epochsAfter(steps, was.epochPlan!) * is.epochPlan!.steps },
-      { ...stop, ...(tokens && { tokens }) },
-    ),
-  }
-}

@@ -2,6 +2,8 @@
 
 import { UserError } from '../../base/user-error.js'
 import type { CorpusListener } from '../../data/corpus/source.js'
+import { type FileList, parseFileList } from '../../data/stream/file-list.js'
+import { isSameShare, isSameSource } from '../../data/stream/next-mixture.js'
 import type { DataConfig } from '../../protocol/swarmfile/data-schema.js'
 import { isLoop } from '../../protocol/swarmfile/external.js'
 import { valuesBefore, withValues } from '../../protocol/swarmfile/fitted.js'
@@ -13,19 +15,21 @@ import { checkShards } from '../dataset/fitted-run.js'
 import { loadDataset } from '../dataset/load-dataset.js'
 import { canGrow } from '../dataset/packed-text.js'
 import { loadOwnText, revisionOf, unfitted, withoutIdentity } from '../dataset/site-dataset.js'
-import { hasStoredSources } from '../dataset/stream/known-stream.js'
+import { hasStoredSources, knownSources, storedList } from '../dataset/stream/known-stream.js'
 import { portableRun } from '../join/founding.js'
 import { loadSiteKey } from '../join/site-key.js'
 import { withData } from '../join/stored-files.js'
 import { lockPeer } from '../store/folder-lock.js'
 import { peerPaths, runPaths, textsBeside } from '../store/run-paths.js'
-import { founderIn, type StageChange } from './handover.js'
+import { founderIn } from './handover.js'
+import type { StageChange } from './next-stage.js'
 import { storedLedger } from './stored-replica.js'
 
 /**
  * The change to a stage on this data; null if the data has the run's own tokens.
  *
  * @param data with the path of the dataset on this machine
+ * @param takesAdded whether the sources that a stream keeps take the files that have been added to them
  * @throws UserError if it cannot be read, or does not fit the model
  */
 export async function changeOfData(
@@ -33,6 +37,7 @@ export async function changeOfData(
   genesis: Genesis,
   data: DataConfig,
   listener: CorpusListener,
+  takesAdded = true,
 ): Promise<StageChange | null> {
   if (isLoop(genesis.run)) return null
   const run = withData(folder, genesis, data)
@@ -41,8 +46,11 @@ export async function changeOfData(
   // Rows of conversations are fitted anew, but a model with a table of positions keeps its context.
   const context = canGrow(run.model) ? (written.model.context ?? null) : predictionsOf(run.model)
   const toFit = withValues(run, { 'inner.batch': written.inner.batch, 'model.context': context })
+  const list = await storedList(folder, genesis)
+  const known = list === null ? [] : await knownSources(list, data.corpus, runPaths(folder))
+  const options = { texts: textsBeside(folder), isInUse: true, keepsStreaming: known.some(Boolean) }
   const load = (mayStream: boolean) =>
-    loadDataset(toFit, data.corpus, listener, { texts: textsBeside(folder), mayStream, isInUse: true })
+    loadDataset(toFit, data.corpus, listener, { ...options, mayStream, ...(!takesAdded && { known }) })
   const dataset = await load(true)
   const { manifest, rowsPerStep } = dataset
   const { content, stream, trainTokens, rules } = genesis.data
@@ -50,7 +58,10 @@ export async function changeOfData(
   const mayBeSame = manifest.stream && !stream && manifest.stream.tokens < 2 * trainTokens
   const whole = mayBeSame ? await load(false).catch(() => dataset) : dataset
   // The list of a large stream shows neither every edit nor the reader.
-  const isSame = whole.manifest.content === content
+  const isSame =
+    list && dataset.stream
+      ? isSameList(list, parseFileList(dataset.stream.fileList))
+      : whole.manifest.content === content
   const hasFiles = () => manifest.rules === rules && hasStoredSources(runPaths(folder), data.corpus)
   if (isSame && (!stream || (await hasFiles()))) return null
   if (samplesOf(manifest) !== samplesOf(genesis.data))
@@ -73,6 +84,15 @@ export async function changeOfData(
     genesis: { ...kept, run: fitted, written: valuesBefore(written, fitted), data: manifest },
   }
 }
+
+const isSameList = ({ sources }: FileList, other: FileList): boolean =>
+  sources.length === other.sources.length &&
+  other.sources.every(
+    (one, at) =>
+      isSameSource(one, sources[at]) &&
+      isSameShare(one.share, sources[at].share) &&
+      one.address === sources[at].address,
+  )
 
 const samplesOf = ({ sample, vocabulary }: DataManifest) =>
   sample && `samples of ${sample.join(' x ')} in ${vocabulary} classes`

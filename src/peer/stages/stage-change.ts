@@ -7,6 +7,7 @@ import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import { compareStages, stageOf } from '../../protocol/swarmfile/stages.js'
 import { bestPath } from '../checkpoints/best-checkpoint.js'
 import { markFinished } from '../checkpoints/finished-versions.js'
+import { abandonAfter } from '../history/history-files.js'
 import { loadGenesis, saveGenesis } from '../join/founding.js'
 import { writeFileAtomically } from '../store/atomic.js'
 import { lockPeer, waitForLock } from '../store/folder-lock.js'
@@ -80,18 +81,24 @@ async function moveNextIn(folder: string): Promise<void> {
   if (genesis === null || next?.handover === undefined) return
   const archived = runPaths(stageFolder(folder, stageOf(genesis)))
   if (compareStages(genesis, next) < 0 && !existsSync(archived.genesis)) {
-    const { version } = next.handover
+    // A member may have missed several stages.
+    const changes = (next.handover.changes ?? []).filter(({ stage }) => stage > stageOf(genesis))
+    const { version } = changes.at(0) ?? next.handover
     await moveValidationSet(own)
-    await markFinished(own.checkpoints, version)
+    for (const kept of [version, ...changes.flatMap(({ backTo }) => backTo ?? [])])
+      await markFinished(own.checkpoints, kept)
     // A member may have trained on without the founder.
     const abandoned = (await listVersions(own.checkpoints)).filter((one) => one.version > version)
+    await abandonAfter(version, own.history, archived.history)
     const ofData = [own.corpus, own.fileList, own.fileTimes, own.validationSet]
     const hasOtherData = next.data.content !== genesis.data.content
     putAway(folder, genesis, [
       ...peersIn(folder).flatMap(stateOf),
       ...abandoned.map(({ path }) => path),
       ...(hasOtherData ? ofData : []),
-      ...(hasOtherData || abandoned.length > 0 ? [bestPath(own.checkpoints)] : []),
+      ...(hasOtherData || abandoned.length > 0 || changes.some(({ keepsLosses }) => !keepsLosses)
+        ? [bestPath(own.checkpoints)]
+        : []),
     ])
     mkdirSync(archived.root, { recursive: true, mode: privateFolder })
     await writeFileAtomically(handoverMark(archived.root), [])

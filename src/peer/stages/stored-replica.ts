@@ -7,6 +7,7 @@ import type { Entry } from '../../protocol/core/ledger/entries.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import { entriesFrom, termAt } from '../../protocol/core/ledger/log.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+import { checkpointVector } from '../checkpoints/checkpoint-file.js'
 import { entryCodec } from '../state/durable-log.js'
 import { largeState } from '../state/installing.js'
 import { OuterStates } from '../state/outer-states.js'
@@ -81,6 +82,34 @@ export async function lastState(
       if (entry.kind === 'apply') await states.apply(entry, ledger, payload!)
     }
     return { snapshot: { ...(await states.snapshot(ledger.version))!, ledger }, close: () => states.close() }
+  } catch (error) {
+    await states.close()
+    throw error
+  }
+}
+
+/**
+ * A replica's ledger with the parameters of a checkpoint, as the version after its last. The outer optimizer starts
+ * anew. The replica's own vectors are not used, as they may be why the run goes back.
+ *
+ * @throws StoreError if the checkpoint is damaged
+ */
+export async function stateOfCheckpoint(
+  { paths, snapshot, entries }: StoredReplica,
+  run: RunConfig,
+  checkpoint: string,
+): Promise<LastState> {
+  const ledger = entries.reduce(applyEntry, snapshot.ledger)
+  const { length } = snapshot.outer.theta
+  const theta = await checkpointVector(checkpoint)
+  if (theta?.length !== length)
+    throw new StoreError(checkpoint, `${checkpoint} is damaged`, 'go back to another checkpoint')
+  const states = new OuterStates(run, undefined, undefined, largeState(paths, length))
+  try {
+    const outer = { theta, slots: {}, phases: snapshot.outer.phases.map(() => 0) }
+    const version = ledger.version + 1
+    await states.install({ ...snapshot, outer, ledger: { ...ledger, version } }, null)
+    return { snapshot: { ...(await states.snapshot(version))!, ledger }, close: () => states.close() }
   } catch (error) {
     await states.close()
     throw error

@@ -53,7 +53,7 @@ export class Forecast {
       [stop.versions, version, pace?.version],
       [stop.steps, steps, pace?.steps],
       [stepsOfEpochs(stop, epochPlan), steps, pace?.steps],
-      [stop.tokens && stop.tokens / setup.tokensPerStep, steps, pace?.steps],
+      [stop.tokens && (stop.tokens - (setup.tokensFrom ?? 0)) / setup.tokensPerStep, steps, pace?.steps],
     ]
     const isHalted = senders <= 0 && presentMembers(lead.proposed).some(({ paused }) => paused)
     const evaluationMs = evaluationMsOf(lead.proposed, setup)

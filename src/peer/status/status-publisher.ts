@@ -7,12 +7,14 @@ import type { PeerId, RunId } from '../../base/ids.js'
 import { tunedOf } from '../../protocol/core/following/tuned.js'
 import { replicasOf } from '../../protocol/core/leading/membership/admission.js'
 import { describeFaultTolerance } from '../../protocol/core/ledger/configuration.js'
+import { isCrowd } from '../../protocol/core/ledger/crowd.js'
 import type { Address } from '../../protocol/core/messages.js'
 import type { ClusterRow, Report } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import type { Traffic } from '../../protocol/ports/mesh.js'
 import type { PeerPath } from '../../protocol/ports/paths.js'
 import type { BriefRequest, KnownVoters, NamedPeer, PeerStatus } from '../../protocol/ports/status.js'
+import type { TimeRow, TimeSpent } from '../../protocol/wire/time-spent.js'
 import { isOfLanguage } from '../../training/model/config.js'
 import { Contacts } from '../join/contacts.js'
 import { realWorld } from '../real-world.js'
@@ -30,17 +32,21 @@ import {
 } from './missing-voters.js'
 import { ReplacedFile } from './replace-file.js'
 import { pulseReport, statusOf } from './status.js'
+import { TimeTable } from './time-table.js'
 
 /** Most elections take fewer ticks than this. */
 const electionTicks = 3
 /** Ticks between reports on clusters of which only the bytes have changed. */
 const bytesTicks = 5
+/** Ticks between the leader's reports on how the machines spend their time. */
+const timeTicks = 60
 
 export interface StatusParts {
   readonly paths: PeerPaths
   readonly run: RunId
   readonly state: () => PeerState
   readonly traffic: () => Traffic
+  readonly timeSpent?: () => TimeSpent | undefined
   /** The path to each connected peer. */
   readonly reached: () => readonly PeerPath[]
   /** Asks another peer for its status. */
@@ -57,6 +63,8 @@ export class StatusPublisher {
   /** Names learned from the leader, for a peer without a ledger. */
   readonly names = new Map<PeerId, string>()
   readonly #table = new ClusterTable()
+  readonly #times = new TimeTable()
+  #ticks = 0
   /** The run's clusters, from that table or from the leader's latest answer. */
   clusters: readonly ClusterRow[] = []
   #reported = { clusters: this.clusters, ticksAgo: 0 }
@@ -89,6 +97,7 @@ export class StatusPublisher {
   /** The status for another peer. */
   answer(from: PeerId, brief?: BriefRequest): PeerStatus {
     if (brief !== undefined) this.#table.count(this.watched.state(), from, brief.interClusterBytes)
+    this.#times.note(this.watched.state(), from, brief?.timeSpent)
     return this.status(brief !== undefined)
   }
 
@@ -98,6 +107,9 @@ export class StatusPublisher {
     const time = new Date().toISOString()
     const { outlook } = this.#end
     const tuned = tunedOf(state()) ?? this.#end.tuned
+    const { lead } = state()
+    // The members of a crowd are too many to get each other's figures.
+    const timeSpent = isBrief && lead !== null && isCrowd(lead.proposed) ? [] : this.#timeRows()
     const status = statusOf(state(), {
       run,
       pid: process.pid,
@@ -113,7 +125,18 @@ export class StatusPublisher {
       ...(outlook !== null && { outlook }),
       ...(tuned !== null && { tuned }),
       ...(this.clusters.length > 1 && { byCluster: this.clusters }),
+      ...(timeSpent.length > 0 && { timeSpent }),
     }
+  }
+
+  #timeRows(): TimeRow[] {
+    return this.#times.rows(this.watched.state(), this.watched.timeSpent?.())
+  }
+
+  /** Reports how the machines have spent their time, as far as this peer knows. */
+  reportTimes(): void {
+    const machines = this.#timeRows()
+    if (machines.length > 0) this.watched.report({ type: 'time-spent', machines })
   }
 
   /** Resolves once the status file is up to date. */
@@ -134,18 +157,21 @@ export class StatusPublisher {
     this.watched.report(pulseReport(this.watched.state(), this.watched.traffic()))
     this.#reportFollowing(status)
     this.#reportClusters(status)
+    if (++this.#ticks % timeTicks === 0 && this.watched.state().lead !== null) this.reportTimes()
     return status
   }
 
   async #askLeader(leader: PeerId): Promise<PeerStatus> {
     const answer = await this.#askBriefly(leader)
     this.clusters = answer.byCluster ?? []
+    this.#times.hear(answer.timeSpent)
     return answer
   }
 
   async #askBriefly(peer: PeerId): Promise<PeerStatus> {
     const answer = await this.watched.ask(peer, {
       interClusterBytes: this.watched.traffic().interClusterSent,
+      timeSpent: this.watched.timeSpent?.(),
     })
     const { leader } = this.watched.state()
     this.#heardVoters = newerVoters(votersIn(answer), peer === leader ? null : this.#heardVoters)

@@ -17,9 +17,12 @@ export const versionPath = (folder: string, version: number): string =>
   join(folder, `version-${String(version).padStart(6, '0')}.safetensors`)
 
 /** Newest first; empty if there is no such folder. @throws StoreError */
-export async function listVersions(folder: string): Promise<VersionedFile[]> {
+export const listVersions = async (folder: string): Promise<VersionedFile[]> =>
+  versionsAmong(folder, await namesIn(folder))
+
+export function versionsAmong(folder: string, names: readonly string[]): VersionedFile[] {
   const files: VersionedFile[] = []
-  for (const name of await namesIn(folder)) {
+  for (const name of names) {
     const match = versionName.exec(name)
     if (match !== null) files.push({ version: Number(match[1]), path: join(folder, name) })
   }

@@ -10,7 +10,9 @@ import type { Attempt } from '../ports/paths.js'
 import type { MemoryReport } from '../ports/trainer.js'
 import type { EpochPlan } from '../recipe/epochs.js'
 import type { TeamChoice } from '../recipe/shared-steps.js'
+import type { Change } from '../swarmfile/genesis.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
+import type { TimeRow } from '../wire/time-spent.js'
 import type { Limits } from './ledger/entries.js'
 import type { Rejoined } from './ledger/manifest.js'
 import type { SitesTable } from './messages.js'
@@ -90,6 +92,8 @@ export type Report =
       readonly trainTokens?: number
       /** The tokens in a local step. */
       readonly tokensPerStep: number
+      /** The tokens at step 0, if the steps of an earlier stage had another size. */
+      readonly tokensFrom?: number
       /** The length of an epoch; absent if the size of the dataset is unknown. */
       readonly pass?: EpochPlan
       readonly resumed: boolean
@@ -229,6 +233,8 @@ export type Report =
       readonly validated?: { readonly version: number; readonly loss: number }
     }
   | { readonly type: 'clusters'; readonly clusters: readonly ClusterRow[] }
+  /** How these machines have spent their time. The leader reports all that it knows, and every peer itself at its end. */
+  | { readonly type: 'time-spent'; readonly machines: readonly TimeRow[] }
   /** This peer stops because the user of the peer named `by` has stopped the run on all machines. */
   | { readonly type: 'run-stopped'; readonly by: string }
   /** So many voters are unreachable that no leader can be elected. The run pauses until they are back. */
@@ -253,6 +259,8 @@ export type Report =
   | { readonly type: 'paused'; readonly member: string; readonly paused: boolean; readonly forData?: true }
   /** This peer has archived its stage of the run, and follows the others into a later one. */
   | { readonly type: 'stage'; readonly stage: number; readonly version?: Version }
+  /** The founder has begun a stage with other data or settings, or from an earlier version. */
+  | ({ readonly type: 'changed' } & Change)
   /** From here on, the run ends by a different rule from the one in its file. */
   | { readonly type: 'stop-rule'; readonly stop: StopConfig }
   /** The recipe's settings as of ledger entry `index`, which lets views ignore outdated reports of a lagging peer. */

@@ -64,6 +64,8 @@ export interface PeerSetup {
   readonly scheduleSteps: readonly number[]
   /** The mean number of tokens that a local step reads. */
   readonly tokensPerStep: number
+  /** The tokens at step 0, if the steps of an earlier stage had another size. */
+  readonly tokensFrom?: number
   /** The number of parameters to assume in time estimates, if a simulation uses a toy model in place of a large one. */
   readonly realParameters?: number
   readonly isOnGpu?: boolean

@@ -2,14 +2,14 @@
 
 import { type EpochPlan, stepsOfEpochs } from '../recipe/epochs.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
+import { type TokenCount, tokensAfter } from '../swarmfile/schedule.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
 
 /** The progress of a run so far. */
-export interface RunPosition {
+export interface RunPosition extends TokenCount {
   readonly version: number
   /** Local steps of all workers together. */
   readonly steps: number
-  readonly tokensPerStep: number
   readonly epochPlan?: EpochPlan
   /** The steps of the run that this one continues. Both then count as one run. */
   readonly priorSteps?: number
@@ -43,7 +43,7 @@ export const roundsLeft = ({ done, perRound }: Horizon): number => Math.max(0, 1
 export function horizonOf(
   { inner: { scheduleSteps } }: Pick<RunConfig, 'inner'>,
   stop: StopConfig,
-  { version, steps, tokensPerStep, epochPlan, time, priorSteps = 0 }: RunPosition,
+  { version, steps, epochPlan, time, priorSteps = 0, ...count }: RunPosition,
   increment: RoundIncrement,
 ): Horizon | null {
   const limit = (by: Horizon['by'], done: number, each: number, all?: number): Horizon[] =>
@@ -52,7 +52,7 @@ export function horizonOf(
   const limits = [
     ...limit('versions', version, increment.versions, stop.versions),
     ...limit('steps', steps, increment.steps, stop.steps),
-    ...limit('steps', steps * tokensPerStep, increment.steps * tokensPerStep, stop.tokens),
+    ...limit('steps', tokensAfter(steps, count), increment.steps * count.tokensPerStep, stop.tokens),
     ...limit('epochs', steps, increment.steps, stepsOfEpochs(stop, epochPlan)),
     ...(time === null
       ? []

@@ -236,6 +236,10 @@ export interface StepProgress {
   /** Before clipping; absent if the step computed no gradient, or if the trainer does not tell. */
   readonly gradientNorm?: number
   readonly ms: number
+  /** The part of `ms` in which it waited for its tokens. */
+  readonly dataMs?: number
+  /** How long it took beyond `ms` to exchange its gradient with its team. */
+  readonly exchangeMs?: number
 }
 
 /** Gradient and inner state are in the trainer's memory and are overwritten by the next round. Large ones are handles. */

@@ -111,6 +111,17 @@ export const readingSchema = z.array(
   z.strictObject({ tokens: z.int().nonnegative(), places: z.array(z.int().nonnegative()).optional() }),
 )
 
+/** What the founder has changed at the start of a stage. */
+export const changeSchema = z.strictObject({
+  stage: z.int().min(2),
+  version: z.int().nonnegative().describe('The last version before it.'),
+  steps: z.number().describe('The steps of all workers until then.'),
+  tokens: z.number(),
+  what: z.array(z.string()).describe('Each change in words, without any path.'),
+  backTo: z.int().nonnegative().optional().describe('The version whose parameters the next one has.'),
+  keepsLosses: z.literal(true).optional().describe('Set if validation losses can be compared across it.'),
+})
+
 const genesisSchema = z.strictObject({
   /** Version of this object's layout. */
   format: z.literal(1),
@@ -162,6 +173,12 @@ const genesisSchema = z.strictObject({
         .number()
         .optional()
         .describe("The run's steps at epoch 0, had all epochs been of this data."),
+      tokensFrom: z
+        .number()
+        .optional()
+        .describe("The run's tokens at step 0, had all steps been of this size."),
+      abandonedTokens: z.number().optional().describe('Those that were given up by going back.'),
+      changes: z.array(changeSchema).optional().describe('The latest ones, oldest first.'),
       isValidationUnseen: z
         .literal(true)
         .optional()
@@ -187,6 +204,7 @@ const genesisSchema = z.strictObject({
   nonce: z.string().min(1),
 })
 
+export type Change = z.infer<typeof changeSchema>
 export type MixedSource = z.infer<typeof mixedSourceSchema>
 export type Packing = z.infer<typeof packingSchema>
 export type DataManifest = z.infer<typeof dataManifestSchema>

@@ -30,3 +30,7 @@ export const corpusOf = (sources: readonly WeightedSource[]): string =>
 /** Changes each source of a corpus, for example to an absolute path. */
 export const mapSources = (corpus: string, change: (source: string) => string): string =>
   corpusOf(sourcesOf(corpus).map((source) => ({ ...source, corpus: change(source.corpus) })))
+
+/** `web 70 %, code 30 %` */
+export const mixtureText = (sources: readonly { readonly name: string; readonly share: number }[]): string =>
+  sources.map(({ name, share }) => `${name} ${Number((100 * share).toPrecision(3))} %`).join(', ')

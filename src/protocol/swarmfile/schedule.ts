@@ -8,6 +8,16 @@ export function tokensPerStep({ batch, pull }: InnerConfig, context: number): nu
   return batch * context * (1 - (pull?.probability ?? 0))
 }
 
+/** How a run's steps translate into tokens. */
+export interface TokenCount {
+  readonly tokensPerStep: number
+  /** The tokens at step 0, if the steps of an earlier stage had another size. */
+  readonly tokensFrom?: number
+}
+
+export const tokensAfter = (steps: number, { tokensPerStep, tokensFrom = 0 }: TokenCount): number =>
+  tokensFrom + steps * tokensPerStep
+
 /**
  * Length of the schedule, in rounds of the fastest worker, if no limit in steps, tokens or versions is set.
  */
@@ -17,12 +27,17 @@ const roundsWithoutLimit = 1_000
  * `inner.scheduleSteps`, or else what the stop rule allows: exact for steps, tokens and epochs,
  * an upper bound for versions.
  */
-export function scheduledSteps(run: RunConfig, context: number, epochPlan?: EpochPlan): number {
+export function scheduledSteps(
+  run: RunConfig,
+  context: number,
+  epochPlan?: EpochPlan,
+  tokensFrom = 0,
+): number {
   const { inner, stop, localSteps } = run
 
   if (inner.scheduleSteps !== undefined) return inner.scheduleSteps
   if (stop.steps !== undefined) return stop.steps
-  if (stop.tokens !== undefined) return Math.ceil(stop.tokens / tokensPerStep(inner, context))
+  if (stop.tokens !== undefined) return Math.ceil((stop.tokens - tokensFrom) / tokensPerStep(inner, context))
   const byEpochs = stepsOfEpochs(stop, epochPlan)
   if (byEpochs !== undefined) return byEpochs
   return (stop.versions ?? roundsWithoutLimit) * localSteps

@@ -1,7 +1,7 @@
 // The rules of stages: which offer a genesis belongs to, which of two comes later, and what may follow a run.
 
 import { isLoop } from './external.js'
-import type { Genesis } from './genesis.js'
+import type { Change, Genesis } from './genesis.js'
 import { isPrivate } from './private.js'
 
 export const stageOf = ({ continues }: Pick<Genesis, 'continues'>): number => continues?.stage ?? 1
@@ -21,6 +21,10 @@ export const mayValidateOnTrained = (genesis: Pick<Genesis, 'data' | 'continues'
   isContinuation(genesis) &&
   !genesis.handover?.isValidationUnseen &&
   (genesis.data.heldOutBy === undefined || genesis.data.heldOutBy.isExtended === true)
+
+/** What the founder has changed at the start of this very stage, if anything. */
+export const changeOf = (genesis: Pick<Genesis, 'continues' | 'handover'>): Change | undefined =>
+  genesis.handover?.changes?.find(({ stage }) => stage === stageOf(genesis))
 
 /** Positive if `a` comes after `b`. An earlier run stays earlier, however many stages it gets. */
 export const compareStages = (a: Staged, b: Staged): number =>

@@ -4,10 +4,12 @@ import * as z from 'zod'
 import type { EventRecord } from '../core/reports.js'
 import type { HistoryAnswer, HistoryRequest } from '../ports/history.js'
 import type { RecordOf, RunRecord } from '../records.js'
+import { changeSchema } from '../swarmfile/genesis.js'
 import { stopSchema } from '../swarmfile/stop-schema.js'
 import { assignmentIdSchema, entryText, exactly, name, runIdSchema, speed, whole } from './fields.js'
 import { sitesTableFields } from './sites.js'
 import { clusterRowSchema, peerStatusSchema, tunedSchema } from './status.js'
+import { timeRowsSchema } from './time-spent.js'
 
 /** A request for so many, and a piece of this size, fit into a control message. */
 export const MAX_SESSIONS = 2_000
@@ -69,9 +71,11 @@ const fields = {
   expired: { assignment, worker: name, reason },
   tuned: { index: whole, ...tunedSchema.shape },
   outlook: peerStatusSchema.shape.outlook.unwrap().shape,
+  changed: changeSchema.shape,
   'stop-rule': { stop: stopSchema },
   homes: sitesTableFields,
   clusters: { clusters: z.array(clusterRowSchema) },
+  'time-spent': { machines: timeRowsSchema },
   validated: {
     version,
     loss: number,

@@ -17,6 +17,7 @@ import {
   text,
   whole,
 } from './fields.js'
+import { timeRowsSchema, timeSpentSchema } from './time-spent.js'
 
 /** Maximum number of members in one status. Even with the longest names they fit in a control message. */
 export const MAX_STATUS_MEMBERS = 100
@@ -31,9 +32,12 @@ export const MAX_STATUS_PATHS = 100
 export const MAX_CLUSTER_ROWS = 12
 export const MAX_CLUSTER_NAMES = 48
 
-/** Members keep asking their leader for a brief status, without members and paths, and say what they have sent. */
+/** Members keep asking their leader for a brief status, without members and paths, and say what they have sent and done. */
 export type BriefRequest = Parsed<typeof briefRequestSchema>
-export const briefRequestSchema = z.strictObject({ interClusterBytes: whole })
+export const briefRequestSchema = z.strictObject({
+  interClusterBytes: whole,
+  timeSpent: timeSpentSchema.optional(),
+})
 
 const names = z.array(name).max(MAX_CLUSTER_NAMES).readonly()
 export const clusterRowSchema = exactly<ClusterRow>()(
@@ -184,4 +188,6 @@ export const peerStatusSchema = z.strictObject({
   tuned: tunedSchema.optional(),
   /** Absent with a single cluster, and until this peer knows. */
   byCluster: z.array(clusterRowSchema).max(MAX_CLUSTER_ROWS).readonly().optional(),
+  /** How the machines have spent their time, as far as this peer knows. */
+  timeSpent: timeRowsSchema.optional(),
 })

@@ -120,6 +120,8 @@ export class LocalTrainer {
   readonly #evaluated = new Room((length) => new Float32Array(length))
   /** The conversations to replay; null until they have been prepared. */
   #replayed: readonly ReplaySample[] | null = null
+  /** How long the current step has waited for its stream. */
+  #dataMs = 0
 
   constructor(
     private readonly engine: EngineInUse,
@@ -262,7 +264,10 @@ export class LocalTrainer {
           learningRate,
           ...(norm !== undefined && { gradientNorm: norm }),
           ms,
+          ...(this.#streamed && { dataMs: this.#dataMs }),
+          ...(shared && { exchangeMs: shared.waitedMs }),
         })
+        this.#dataMs = 0
         if (control.isCutShort?.() || shared?.isLast || round.halfStep !== undefined) break
       }
       if (control.isAborted()) throw new RoundAborted('aborted after the last step')
@@ -386,7 +391,9 @@ export class LocalTrainer {
       await session.update(halfStep, learningRate, plan?.adamw)
       return { loss: null, learningRate, gradient: null }
     }
+    const readAt = performance.now()
     await this.#streamed?.read(round.shard, this.#rowsAt(round, step), this.#rowsAt(round, step + 1))
+    this.#dataMs = performance.now() - readAt
     const tokens = batches.take(step)
     if (given.kind === 'gradient' || halfStep !== undefined || average !== undefined) {
       const { gradient, ...metrics } = await session.gradient(tokens)

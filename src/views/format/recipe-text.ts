@@ -3,6 +3,7 @@
 import type { Tuned } from '../../protocol/core/reports.js'
 import { type StepChoice, stepChoices, type TeamChoice } from '../../protocol/recipe/shared-steps.js'
 import type { RecordOf } from '../../protocol/records.js'
+import type { Change } from '../../protocol/swarmfile/genesis.js'
 import { several } from './numbers.js'
 
 const methods = { adamw: 'AdamW', muon: 'Muon', gradient: 'gradients for AdamW' } as const
@@ -52,3 +53,6 @@ export function batchShareText({ share, conversations }: RecordOf<'batch-share'>
   const size = Number(conversations.toPrecision(2))
   return `trains on about ${size} conversation${size === 1 ? '' : 's'} a step, ${share === 1 ? 'a whole batch' : 'its share of the global batch'}`
 }
+
+export const changeText = ({ stage, version, what }: Change): string =>
+  `stage ${stage}, after version ${version}: ${what.join('; ')}`

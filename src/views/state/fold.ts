@@ -5,8 +5,9 @@ import { batchesIn, type RecordOf, type RunRecord, roundsIn, trainingLossOf } fr
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { StopConfig } from '../../protocol/swarmfile/stop-schema.js'
 import { withAnswers } from './answers.js'
+import { timeAfter } from './bottleneck.js'
 import { neverTrainedOf } from './held-out.js'
-import { withPoint } from './loss-curve.js'
+import { type LossPoint, withPoint } from './loss-curve.js'
 import { changeOfPeer, isPresent, type PeerView } from './peer-view.js'
 import { peerOf, type SwarmState } from './swarm-state.js'
 import { hasVersion, withVersion } from './version-ranges.js'
@@ -123,9 +124,16 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
         }),
         parameters: record.parameters,
         tokensPerStep: record.tokensPerStep,
+        tokensFrom: record.tokensFrom,
         pass: record.pass,
         resumed: state.resumed || record.resumed,
       }
+    case 'stage':
+      return record.version === undefined ? state : withoutVersionsAfter(state, record.version)
+    case 'changed': {
+      const others = state.changes.filter(({ stage }) => stage !== record.stage)
+      return { ...state, changes: [...others, record].sort((a, b) => a.stage - b.stage) }
+    }
     case 'stop-rule':
       return withRule(state, record.stop)
     case 'tuned':
@@ -154,6 +162,11 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
         byCluster: record.clusters,
         peers: state.peers.map((peer) => placed(peer, record.clusters)),
       }
+    case 'time-spent':
+    case 'joined':
+      return isBeforeResuming(state, record)
+        ? state
+        : { ...state, timeSpent: timeAfter(state.timeSpent, record) }
     case 'fault':
       return { ...state, faults: state.faults + 1 }
     case 'recovered': {
@@ -203,6 +216,21 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
     default:
       // Also records of unknown types, which come from newer peers.
       return state
+  }
+}
+
+/** A member may have trained on after the version from which its founder goes on. */
+function withoutVersionsAfter(state: SwarmState, last: number): SwarmState {
+  const kept = (curve: readonly LossPoint[]) => curve.filter(({ version }) => version <= last)
+  return {
+    ...state,
+    version: Math.min(state.version, last),
+    counted: state.counted.flatMap(([from, to]) =>
+      from > last ? [] : [[from, Math.min(to, last)] as const],
+    ),
+    training: kept(state.training),
+    validation: kept(state.validation),
+    sources: state.sources.map(({ name, losses }) => ({ name, losses: kept(losses) })),
   }
 }
 

@@ -1,6 +1,7 @@
 // The progress of a run towards its stop rule, and what it is waiting for before it begins.
 
 import { epochCount, epochsAfter } from '../../protocol/recipe/epochs.js'
+import { tokensAfter } from '../../protocol/swarmfile/schedule.js'
 import type { PeerView } from './peer-view.js'
 import type { SwarmState } from './swarm-state.js'
 
@@ -22,7 +23,7 @@ export function progressOf(state: SwarmState): StopProgress | null {
     ...(epochs && state.pass ? [rule(epochsAfter(state.steps, state.pass), epochs, 'passes')] : []),
     ...(stop.versions === undefined ? [] : [rule(state.version, stop.versions, 'versions')]),
     ...(stop.steps === undefined ? [] : [rule(Math.floor(state.steps), stop.steps, 'steps')]),
-    ...(stop.tokens === undefined ? [] : [rule(state.steps * state.tokensPerStep, stop.tokens, 'tokens')]),
+    ...(stop.tokens === undefined ? [] : [rule(tokensAfter(state.steps, state), stop.tokens, 'tokens')]),
     ...(stop.minutes === undefined ? [] : [rule(minutes, stop.minutes, 'minutes')]),
     ...(stop.until === undefined ? [] : [rule(minutes, minutesAt(Date.parse(stop.until)), 'minutes')]),
   ]

@@ -5,6 +5,7 @@ import type { ValidationSize } from '../../protocol/ports/corpus-summary.js'
 import type { EpochPlan } from '../../protocol/recipe/epochs.js'
 import type { RecordOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+import type { TimeRow } from '../../protocol/wire/time-spent.js'
 import { type Answers, noAnswers } from './answers.js'
 import type { NeverTrained } from './held-out.js'
 import type { LossPoint } from './loss-curve.js'
@@ -31,9 +32,12 @@ export interface SwarmState {
   readonly fromVersion?: number
   /** Whether no earlier stage has trained on this stage's validation set. */
   readonly isValidationUnseen?: boolean
+  /** What the founder has changed, oldest first. */
+  readonly changes: readonly RecordOf<'changed'>[]
   readonly parameters: number | null
   /** What a local step reads, and how many read all data once. */
   readonly tokensPerStep: number
+  readonly tokensFrom?: number
   readonly pass?: EpochPlan
   readonly resumed: boolean
   readonly startedMs: number | null
@@ -41,6 +45,8 @@ export interface SwarmState {
   /** In the order in which they appeared. */
   readonly peers: readonly PeerView[]
   readonly byCluster: readonly ClusterRow[]
+  /** Since each machine's last start. */
+  readonly timeSpent: readonly TimeRow[]
   readonly version: number
   /** Local steps in applied contributions of all workers. */
   readonly steps: number
@@ -96,6 +102,7 @@ export function unseenSwarm(
     name: null,
     run: null,
     config: null,
+    changes: [],
     tokensPerStep: 0,
     parameters: null,
     resumed: false,
@@ -103,6 +110,7 @@ export function unseenSwarm(
     nowMs: null,
     peers: peers.map(({ name, cluster }) => ({ ...unseenPeer(name), cluster })),
     byCluster: [],
+    timeSpent: [],
     version: 0,
     steps: 0,
     counted: [],
@@ -139,3 +147,9 @@ export const peerOf = ({ peers }: SwarmState, name: string): PeerView =>
 
 /** Whether the contributions of all machines are known here. A worker in a crowd knows only its own. */
 export const knowsRounds = ({ counted }: SwarmState): boolean => counted.at(0)?.[0] === 1
+
+/** The version after which validation losses can be compared with the latest one. */
+export function lossesFrom({ changes, stage, fromVersion = -1 }: SwarmState): number {
+  if (stage !== undefined && stage > (changes.at(-1)?.stage ?? 0)) return fromVersion
+  return changes.findLast(({ keepsLosses }) => !keepsLosses)?.version ?? -1
+}

@@ -24,7 +24,7 @@ import { JoinHints } from '../format/join-hints.js'
 import { modelFacts } from '../format/model-text.js'
 import { countsText, several, sourceLosses } from '../format/numbers.js'
 import { preparation } from '../format/preparation.js'
-import { batchShareText, recipeText, sharingTexts } from '../format/recipe-text.js'
+import { batchShareText, changeText, recipeText, sharingTexts } from '../format/recipe-text.js'
 import { awaitedText, siteText } from '../format/sites-text.js'
 import type { LossPoint } from '../state/loss-curve.js'
 import { progressOf, remainingMs } from '../state/progress.js'
@@ -151,6 +151,11 @@ export class PlainView implements View {
         return this.#validationLine(record)
       case 'homes':
         return this.#sitesLine(record)
+      case 'time-spent':
+        return null
+      // The command has said that already.
+      case 'changed':
+        return this.#isVerbose ? changeText(record) : null
       case 'checkpoint':
         return `checkpoint of version ${record.version} at ${record.path}`
       case 'refused':

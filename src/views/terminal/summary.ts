@@ -17,14 +17,18 @@ import {
   speed,
 } from '../format/format.js'
 import { bytesIfKnown, countsText, sourceLosses } from '../format/numbers.js'
+import { changeText } from '../format/recipe-text.js'
 import { type Compared, compared, driftExample } from '../state/answers.js'
+import { bottleneckText } from '../state/bottleneck.js'
 import { isUnvalidated } from '../state/held-out.js'
 import { activityOf, type PeerView, totalBytes } from '../state/peer-view.js'
+import { spikeIn, spikeText } from '../state/spike.js'
 import type { SwarmState } from '../state/swarm-state.js'
-import { knowsRounds } from '../state/swarm-state.js'
+import { knowsRounds, lossesFrom } from '../state/swarm-state.js'
 import type { Colors } from './screen.js'
 import { siteLines } from './sites-table.js'
 import { type Column, tableLines } from './table.js'
+import { timeTableLines } from './time-table.js'
 
 /** Maximum number of leaders listed. */
 const MAX_LEADERS = 6
@@ -47,15 +51,19 @@ export function summaryLines(ofRun: SwarmState, options: SummaryOptions): string
   const state = withLossesOfStage(ofRun)
   const { columns, colors, folder, next } = options
   const checkpoint = state.best?.isResult ? state.best.path : state.checkpoint
+  const spike = spikeIn(ofRun)
+  const times = timeTableLines(state.timeSpent, columns)
   const facts = [
     ...lossFacts(state, colors),
     ...sourceFacts(state),
+    ...(spike === null ? [] : [['spike', clean(spikeText(spike))]]),
     ...answerFacts(state),
     ...bestFacts(state),
     ...validationSizeFacts(state),
     ...heldOutFacts(state),
     ...runFacts(state),
     ...trafficFacts(state),
+    ...(times.length === 0 ? [] : [['bottleneck', clean(bottleneckText(state.timeSpent))]]),
     ...(folder === null ? [] : [['run folder', folder]]),
     ...(checkpoint === null ? [] : [['checkpoint', clean(checkpoint)]]),
   ]
@@ -80,16 +88,19 @@ export function summaryLines(ofRun: SwarmState, options: SummaryOptions): string
     ...(peers.length === 0
       ? []
       : [colors.dim(header), ...peers, ...[...split, ...restarted].map(colors.dim), '']),
-    ...(sites.length === 0 ? [] : [colors.dim(sites[0]), ...sites.slice(1), '']),
+    ...[times, sites].flatMap((lines) =>
+      lines.length === 0 ? [] : [colors.dim(lines[0]), ...lines.slice(1), ''],
+    ),
     ...answerLines(state, columns, colors),
     ...sampleLines(state, columns, colors),
     ...next.flatMap((command, at) => [`${at === 0 ? 'next:' : '     '} ${command}`]),
   ]
 }
 
-/** Earlier stages were validated on other data, so their losses cannot be compared with this one's. */
+/** Leaves out the losses that cannot be compared with the latest, as they were measured on other data. */
 function withLossesOfStage(state: SwarmState): SwarmState {
-  const { fromVersion = -1, validation, best } = state
+  const { validation, best } = state
+  const fromVersion = lossesFrom(state)
   const isOwn = ({ version }: { readonly version: number }) => version > fromVersion
   return { ...state, validation: validation.filter(isOwn), best: best && isOwn(best) ? best : null }
 }
@@ -119,8 +130,8 @@ function lossFacts(state: SwarmState, colors: Colors): string[][] {
 /** The sources of the mixture in force, which are those of the latest validation. */
 function sourceFacts({ sources, validation }: SwarmState): string[][] {
   const latest = sources.flatMap(({ name, losses }) => {
-    const last = losses.at(-1)!
-    return last.version === validation.at(-1)?.version ? [[clean(name), last.loss] as const] : []
+    const last = losses.at(-1)
+    return last && last.version === validation.at(-1)?.version ? [[clean(name), last.loss] as const] : []
   })
   return latest.length === 0 ? [] : [['by source', sourceLosses(Object.fromEntries(latest))]]
 }
@@ -198,6 +209,7 @@ function runFacts(state: SwarmState): string[][] {
     ['local steps', `${steps}${tokens}${epochs}`],
     ...(mean === null ? [] : [['staleness', `mean ${mean.toFixed(2)}, largest ${most}`]]),
     ...leaderFacts(state),
+    ...state.changes.map((change, at) => [at === 0 ? 'changes' : '', clean(changeText(change))]),
     ...(state.refusals === 0 ? [] : [['refused', `${state.refusals} (reasons in events.jsonl)`]]),
   ]
 }

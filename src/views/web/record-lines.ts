@@ -3,6 +3,7 @@
 import { type FaultKind, localStepsIn } from '../../protocol/records.js'
 import { lossChange, rejoinedText } from '../format/apart-text.js'
 import { workersText } from '../format/clusters-text.js'
+import { changeText } from '../format/recipe-text.js'
 import { type History, type Line, nameOf } from './history.js'
 import type { PageRecord } from './records.js'
 
@@ -58,6 +59,8 @@ export function addLines(history: History, record: PageRecord, ms: number): void
       return problem(
         `${record.peers.join(', ')} ${faultLabels[record.what]} for ${record.forSeconds.toFixed(1)} s, on purpose`,
       )
+    case 'changed':
+      return event(changeText(record))
     case 'recovered':
       return event(`recovered by force (generation ${record.epoch}): ${record.reason}`)
     case 'refused': {

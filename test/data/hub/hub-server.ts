@@ -88,11 +88,17 @@ export class HubServer {
   isBlocked = false
   /** While this is set, requests get no answer, or downloads only a half. */
   silence: 'answers' | 'downloads' | null = null
+  /** How long each answer of the hub takes. */
+  delayMs = 0
   readonly #server: Server
   readonly #storage: Server
 
   constructor(private readonly dataset: MadeDataset) {
-    this.#server = createServer((request, response) => this.#answer(request, response))
+    this.#server = createServer((request, response) =>
+      this.delayMs > 0
+        ? setTimeout(() => this.#answer(request, response), this.delayMs)
+        : this.#answer(request, response),
+    )
     this.#storage = createServer((request, response) =>
       this.isBlocked
         ? response.destroy()

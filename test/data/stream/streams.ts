@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { corpusSource, documentReader, silentListener } from '../../../src/data/corpus/source.js'
-import { fileListBytes, parseFileList } from '../../../src/data/stream/file-list.js'
+import { type FileList, fileListBytes, parseFileList } from '../../../src/data/stream/file-list.js'
 import { hubFiles } from '../../../src/data/stream/hub-files.js'
 import { listedSources } from '../../../src/data/stream/listed-sources.js'
 import { localFiles } from '../../../src/data/stream/local-files.js'
@@ -61,6 +61,8 @@ interface Settings {
   /** For conversations. */
   readonly packing?: Packing
   readonly template?: string
+  /** Changes the list before it is read. */
+  readonly relist?: (list: FileList) => FileList
 }
 
 export async function openStream(corpus: string, settings: Settings = {}) {
@@ -89,7 +91,8 @@ export async function openStream(corpus: string, settings: Settings = {}) {
   const cache = pieceCache(settings.texts ?? cacheFolder, { column, template }, tokenizer)
   const survey = await surveyDataset(found, { ...reading, shards, heldOut, seed, tokenizer, isApart, cache })
   const damage: string[] = []
-  const sources = listedSources(parseFileList(fileListBytes(survey.list)), {
+  const list = parseFileList(fileListBytes(settings.relist?.(survey.list) ?? survey.list))
+  const sources = listedSources(list, {
     ...{ tokenizer, reading, cache, format: { blockTokens, isWide: isApart, packing } },
     documents: documentReader({}, tokenizer),
     open: survey.list.sources.map(({ address }, i) =>
@@ -126,5 +129,5 @@ export async function openStream(corpus: string, settings: Settings = {}) {
     return tokensIn(sections.sort((a, b) => a.file.path.localeCompare(b.file.path) || a.from - b.from))
   }
   const textOf = (blocks: readonly Block[]) => tokenizer.decode(blocks.flatMap(({ tokens }) => [...tokens]))
-  return { ...survey, sources, damage, tooLong, newReader, blocksOf, tokensIn, allTokens, textOf }
+  return { ...survey, list, sources, damage, tooLong, newReader, blocksOf, tokensIn, allTokens, textOf }
 }

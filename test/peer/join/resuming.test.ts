@@ -52,7 +52,7 @@ describe('A resumed run', () => {
     assert.throws(
       () => withOriginalConfig(genesis, file('{ localSteps: 5 }', set), set, () => 'start anew'),
       {
-        message: /--set run\.inner\.batch=3: the run in this folder was founded with \d+/,
+        message: /--set run\.inner\.batch=3: the run in this folder leaves that to the recipe/,
         remedy: 'start anew',
       },
     )

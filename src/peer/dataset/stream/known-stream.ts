@@ -8,16 +8,24 @@ import { quoted } from '../../../base/node/shell.js'
 import { sum } from '../../../base/statistics.js'
 import { bytesOfToken, type TokenArray } from '../../../base/tokens.js'
 import { UserError } from '../../../base/user-error.js'
-import { isHubReference, withoutRevision } from '../../../data/hub/reference.js'
-import { type FileList, maxFileListBytes, parseFileList } from '../../../data/stream/file-list.js'
+import { hubReference, isCommit, isHubReference, withoutRevision } from '../../../data/hub/reference.js'
+import { readerStamp } from '../../../data/manifest.js'
+import {
+  type FileList,
+  type ListedSource,
+  maxFileListBytes,
+  parseFileList,
+} from '../../../data/stream/file-list.js'
 import { compareCopy, type FileTimes, type LocalCopy } from '../../../data/stream/local-files.js'
+import { isSameShare } from '../../../data/stream/next-mixture.js'
 import { openRunTokenizer } from '../../../data/tokenizers/open-tokenizer.js'
 import type { BulkName } from '../../../protocol/ports/mesh.js'
 import type { DataConfig } from '../../../protocol/swarmfile/data-schema.js'
-import { corpusOf, sourcesOf } from '../../../protocol/swarmfile/mixture.js'
+import type { Genesis } from '../../../protocol/swarmfile/genesis.js'
+import { corpusOf, sourcesOf, type WeightedSource } from '../../../protocol/swarmfile/mixture.js'
 import { bytesUnder } from '../../../protocol/vectors/vector.js'
 import { writeFileAtomically } from '../../store/atomic.js'
-import type { RunPaths } from '../../store/run-paths.js'
+import { type RunPaths, runPaths } from '../../store/run-paths.js'
 import { bytesNamed, type CorpusFetch, fetchFromMembers, onSharedMemory } from '../fetched-corpus.js'
 import { DatasetStream, formatOf, type StreamManifest, streamedDataset } from './dataset-stream.js'
 import { ReaderThreads } from './reader-threads.js'
@@ -59,6 +67,13 @@ export async function storedStreamFiles(
   return fileList && heldOut && { fileList, heldOut: onSharedMemory(heldOut, formatOf(manifest).isWide) }
 }
 
+/** The list of a run's stream; null unless it has one whose places this release understands. */
+export async function storedList(folder: string, { data }: Genesis): Promise<FileList | null> {
+  if (data.stream === undefined || data.rules !== readerStamp || data.packing !== undefined) return null
+  const bytes = await bytesNamed(data.content, runPaths(folder).fileList)
+  return bytes && parseFileList(bytes)
+}
+
 /** @throws UserError if no member provides them */
 export async function fetchStreamFiles(wanted: CorpusFetch, manifest: StreamManifest): Promise<StreamFiles> {
   const { isWide } = formatOf(manifest)
@@ -72,16 +87,56 @@ export async function fetchStreamFiles(wanted: CorpusFetch, manifest: StreamMani
   return { fileList, heldOut: onSharedMemory(heldOut, isWide) }
 }
 
-/** Compares a corpus with the sources of a list, in their order. Those on the hub may be at another commit. @throws Outage if a file has changed */
+/** One on the hub may be at another commit. @throws Outage if a file has changed */
+async function compareSource(source: ListedSource, corpus: string, copy: LocalCopy) {
+  if (isHubReference(corpus) !== (source.address !== undefined)) return 'other'
+  if (source.address === undefined) return compareCopy(source, corpus, copy)
+  return withoutRevision(source.address) === withoutRevision(corpus) ? 'same' : 'other'
+}
+
+/** Compares a corpus with the sources of a list, in their order. @throws Outage if a file has changed */
 async function compareSources({ sources }: FileList, corpus: string, copy: LocalCopy) {
-  const given = sourcesOf(corpus).map((source) => source.corpus)
-  const found = sources.map((source, i) => {
-    if (given.length !== sources.length || isHubReference(given[i]) !== (source.address !== undefined))
-      return 'other'
-    if (source.address === undefined) return compareCopy(source, given[i], copy)
-    return withoutRevision(source.address) === withoutRevision(given[i]) ? 'same' : 'other'
-  })
-  return Promise.all(found)
+  const given = sourcesOf(corpus)
+  if (given.length !== sources.length) return ['other']
+  return Promise.all(sources.map((source, i) => compareSource(source, given[i].corpus, copy)))
+}
+
+/** For each source of a corpus, the one with the same files among all that a run reads or has read. */
+export async function knownSources(list: FileList, corpus: string, paths: StreamPaths) {
+  const copy = { times: await storedTimes(paths), newData: '' }
+  const listed: readonly ListedSource[] = [...list.sources, ...(list.dropped ?? [])]
+  const find = async ({ corpus: given }: WeightedSource) => {
+    // A commit that is named in full is meant.
+    const isPinned = isHubReference(given) && isCommit(hubReference(given).revision)
+    for (const source of listed.filter(({ address }) => !isPinned || address === given))
+      if ((await compareSource(source, given, copy).catch(() => 'changed')) === 'same') return source
+    return undefined
+  }
+  return Promise.all(sourcesOf(corpus).map(find))
+}
+
+/** A machine's copies in the order and with the weights of a run's list; null unless it has all that are not on the hub. */
+export async function arrangedAs(fileList: Uint8Array, corpus: string, paths: StreamPaths) {
+  const list = parseFileList(fileList)
+  const [given, known] = [sourcesOf(corpus), await knownSources(list, corpus, paths)]
+  const arranged = list.sources.map((source) => ({
+    corpus: source.address ?? given[known.indexOf(source)]?.corpus,
+    weight: source.share,
+  }))
+  return arranged.every((source) => source.corpus !== undefined) ? corpusOf(arranged) : null
+}
+
+/**
+ * Whether a corpus names the sources of a list, in their order and with their weights. So does one whose files are
+ * missing or have changed, which is reported when it is opened.
+ */
+export async function isMixtureOf(list: FileList, corpus: string, paths: StreamPaths): Promise<boolean> {
+  const copy = { times: await storedTimes(paths), newData: '' }
+  const found = await compareSources(list, corpus, copy).catch(() => null)
+  if (found?.includes('other') || !hasShares(list, corpus)) return false
+  // Two sources may have files of the same names, which then seem to have changed.
+  const known = found === null ? await knownSources(list, corpus, paths) : []
+  return known.every((source, at) => source === undefined || source === list.sources[at])
 }
 
 /** Whether a corpus has all files of the list that a run has stored, unchanged; false if it has no list. */
@@ -115,17 +170,21 @@ async function checkedTimes(list: FileList, { corpus, paths, isFounder }: OwnCop
   return times
 }
 
-/** @throws UserError if a mixture gives the sources of a list other shares than they have */
-function checkShares({ sources }: FileList, corpus: string): void {
+function hasShares({ sources }: FileList, corpus: string): boolean {
   const given = sourcesOf(corpus)
   const total = sum(given.map(({ weight }) => weight))
-  // The tolerance covers the digits that the remedy leaves out.
-  if (given.every(({ weight }, i) => Math.abs(weight / total / sources[i].share - 1) < 1e-4)) return
+  return given.every(({ weight }, i) => isSameShare(weight / total, sources[i].share))
+}
+
+/** @throws UserError if a mixture gives the sources of a list other shares than they have */
+function checkShares(list: FileList, corpus: string): void {
+  if (hasShares(list, corpus)) return
+  const [given, { sources }] = [sourcesOf(corpus), list]
   const own = corpusOf(given.map((one, i) => ({ ...one, weight: Number(sources[i].share.toPrecision(6)) })))
   throw new UserError(
     'usage',
-    `the weights in ${corpus} have no effect, because a resumed run keeps its mixture`,
-    `go on with --corpus ${quoted(own)}; to change the mixture, its founder adds --new-data to skein up --resume`,
+    `the weights in ${corpus} have no effect, because the run has another mixture`,
+    `go on with --corpus ${quoted(own)}; to change the mixture, its founder gives these to skein up --resume`,
   )
 }
 

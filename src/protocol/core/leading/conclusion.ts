@@ -8,6 +8,8 @@
 
 import type { PeerId, Version } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
+import { tokensAfter } from '../../swarmfile/schedule.js'
+import { MAX_TIME_ROWS } from '../../wire/time-spent.js'
 import { finalStatsMs, heartbeatMs, leaseMs, slowestTransferMs } from '../deadlines.js'
 import { announceFinalModel, hasNewestModel } from '../following/newest.js'
 import { hasDecisiveValidation } from '../following/pulse.js'
@@ -16,7 +18,7 @@ import { stopWork } from '../following/worker.js'
 import type { LeaderState } from '../leader-state.js'
 import { presentMembers } from '../ledger/ledger.js'
 import type { FinalStats } from '../messages.js'
-import { tokensPerStepIn } from '../sites/progress.js'
+import { tokenCountIn } from '../sites/progress.js'
 import { sendSitesTable, warnOfSmallSites } from '../sites/table.js'
 import type { PeerState, Replica } from '../state.js'
 import {
@@ -289,8 +291,11 @@ function reportSummary(
   const loss = latestLoss(ctx.state)?.loss ?? null
   const finalStats = [...lead.ending.finalStats.entries()].filter(([id]) => !lead.ending.guests.includes(id))
   const totals = finalStats.map(([, stats]) => stats)
+  const named = finalStats.map(([id, stats]) => [ledger.members.get(id)?.name ?? id, stats] as const)
   const byPeer = (of: (stats: FinalStats) => number) =>
-    Object.fromEntries(finalStats.map(([id, stats]) => [ledger.members.get(id)?.name ?? id, of(stats)]))
+    Object.fromEntries(named.map(([name, stats]) => [name, of(stats)]))
+  const machines = named.flatMap(([name, { timeSpent: ms }]) => (ms ? { name, ms } : []))
+  if (machines.length > 0) report(ctx, { type: 'time-spent', machines: machines.slice(0, MAX_TIME_ROWS) })
   const { steps } = ledger
   report(ctx, {
     type: 'run-finished',
@@ -298,7 +303,7 @@ function reportSummary(
     ok,
     versions: applied,
     steps,
-    tokens: Math.round(steps * tokensPerStepIn(ctx.state)),
+    tokens: Math.round(tokensAfter(steps, tokenCountIn(ctx.state))),
     lossBefore: ctx.state.validation.initial ?? ledger.validation.first ?? ctx.state.validation.first,
     loss,
     perplexity: loss === null ? null : Math.exp(loss),

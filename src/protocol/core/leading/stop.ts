@@ -6,12 +6,13 @@ import { pacingOf, waitsForAll } from '../../outer/pacing.js'
 import { type EpochPlan, epochCount, epochsForWorkers, stepsOfEpochs } from '../../recipe/epochs.js'
 import { canonicalJson } from '../../swarmfile/canonical-json.js'
 import { isPrivate } from '../../swarmfile/private.js'
+import { type TokenCount, tokensAfter } from '../../swarmfile/schedule.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import { awaitsMerges } from '../apart/merge-turns.js'
 import type { LeaderState } from '../leader-state.js'
 import { type LedgerState, presentWorkers, sequentialSteps } from '../ledger/ledger.js'
 import type { AskLimit } from '../messages.js'
-import { epochPlanOfSites, sitesProgress, tokensPerStepIn, unreachableSites } from '../sites/progress.js'
+import { epochPlanOfSites, sitesProgress, tokenCountIn, unreachableSites } from '../sites/progress.js'
 import type { PeerState } from '../state.js'
 import { change, emit, refuse, type StepContext, sendToLeader, warn } from '../step-context.js'
 import { mayPropose, nameOf, propose } from './raft/proposals.js'
@@ -49,7 +50,7 @@ function limitReached(ctx: StepContext): string | null {
     pacingOf(setup.run) === 'quotas' && unreachableSites(sitesProgress(lead.proposed, setup)).length > 0
   const reached = stopReason(currentStopRule(ctx), {
     ledger: lead.proposed,
-    tokensPerStep: tokensPerStepIn(ctx.state),
+    ...tokenCountIn(ctx.state),
     epochPlan: awaitsSite ? undefined : currentEpochPlan(ctx.state),
     loss: lead.proposed.validation.last?.loss ?? null,
     elapsedMs: ctx.at - beganAt,
@@ -163,9 +164,8 @@ export function timeLimitOf(ctx: StepContext): { elapsedMs: number; leftMs: numb
 const isPartlyApplied = (lead: LeaderState, at: number): boolean =>
   lead.proposed.open.some((round) => round.base < lead.proposed.version && !isInOvertime(lead, round, at))
 
-export interface RunProgress {
+export interface RunProgress extends TokenCount {
   readonly ledger: Pick<LedgerState, 'version' | 'steps'>
-  readonly tokensPerStep: number
   readonly epochPlan?: EpochPlan
   readonly loss: number | null
   readonly elapsedMs: number
@@ -175,12 +175,12 @@ export interface RunProgress {
 /** Returns the reason to stop, or null to go on. */
 export function stopReason(
   stop: StopConfig,
-  { ledger, tokensPerStep, epochPlan, loss, elapsedMs, date }: RunProgress,
+  { ledger, epochPlan, loss, elapsedMs, date, ...count }: RunProgress,
 ): string | null {
   if (stop.versions !== undefined && ledger.version >= stop.versions)
     return `${ledger.version} versions applied`
   if (stop.steps !== undefined && ledger.steps >= stop.steps) return `${ledger.steps} local steps taken`
-  const tokens = Math.round(ledger.steps * tokensPerStep)
+  const tokens = Math.round(tokensAfter(ledger.steps, count))
   if (stop.tokens !== undefined && tokens >= stop.tokens) return `${tokens} tokens trained on`
   if (ledger.steps >= (stepsOfEpochs(stop, epochPlan) ?? Number.POSITIVE_INFINITY)) {
     const epochs = epochCount(stop, epochPlan)

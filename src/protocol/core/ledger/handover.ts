@@ -40,8 +40,7 @@ export function handedOver(last: LedgerState, founder: PeerId): LedgerState {
 }
 
 /**
- * Puts a stage on other tokens. Its shards keep their positions, because the learning rate follows from those. Losses on
- * another validation set cannot be compared, so the earlier ones are forgotten.
+ * Puts a stage on other tokens. Its shards keep their positions, because the learning rate follows from those.
  *
  * @param blockSteps the steps in a block, if the tokens are streamed
  * @param places where each shard then goes on in the files; by default at their beginning
@@ -58,6 +57,19 @@ export function onOtherTokens(
     const cursor = blockSteps && { block: Math.floor(reserved / blockSteps), places: places[i] ?? [] }
     return { size, reserved, returned: [], ...(cursor && { cursor }) }
   })
-  const validation = { first: null, last: null }
-  return { ...ledger, shards, validation, members: ledger.members.map(({ shard: _, ...member }) => member) }
+  return { ...ledger, shards, members: ledger.members.map(({ shard: _, ...member }) => member) }
 }
+
+/** Keeps the shards at their rows when a step reads this many times as much. Measured speeds no longer hold. */
+export function withBatchTimes(ledger: LedgerState, factor: number): LedgerState {
+  const shards = ledger.shards.map(({ epochSteps: _, ...shard }): Shard => {
+    return { ...shard, reserved: Math.ceil(shard.reserved / factor), returned: [] }
+  })
+  return { ...ledger, shards, members: ledger.members.map((member) => ({ ...member, speeds: [] })) }
+}
+
+/** Forgets the losses that the next ones cannot be compared with, and so the best version. */
+export const withoutLosses = (ledger: LedgerState): LedgerState => ({
+  ...ledger,
+  validation: { first: null, last: null },
+})

@@ -176,6 +176,8 @@ export interface LedgerState {
     readonly window: number
     /** The grace window after which the buffer size N or the number of machines last changed. */
     readonly since: number
+    /** Set if the founder has changed the run's settings since. */
+    readonly isOutdated?: true
   }
   /**
    * How far the latest contributions moved the parameters, including refused ones, oldest first; absent

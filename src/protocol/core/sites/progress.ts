@@ -18,6 +18,7 @@ import {
 } from '../../outer/site-shares.js'
 import type { EpochPlan } from '../../recipe/epochs.js'
 import { isPrivate } from '../../swarmfile/private.js'
+import type { TokenCount } from '../../swarmfile/schedule.js'
 import { maxConsecutiveFailures } from '../deadlines.js'
 import { speedOf } from '../leading/scheduling/round-times.js'
 import {
@@ -213,9 +214,7 @@ function tokensPerSiteStep(ledger: LedgerState): number | undefined {
  * The average number of tokens in a local step. In a federated run, it differs by site, so the leader averages over
  * them.
  */
-export function tokensPerStepIn({ setup, lead }: PeerState): number {
-  return (
-    (lead !== null && isPrivate(setup.run) ? tokensPerSiteStep(lead.proposed) : undefined) ??
-    setup.tokensPerStep
-  )
+export function tokenCountIn({ setup, lead }: PeerState): TokenCount {
+  const ofSites = lead !== null && isPrivate(setup.run) ? tokensPerSiteStep(lead.proposed) : undefined
+  return { tokensPerStep: ofSites ?? setup.tokensPerStep, tokensFrom: setup.tokensFrom }
 }

@@ -7,11 +7,12 @@ import { hasHeldOut } from '../../swarmfile/data-schema.js'
 import { isLoop } from '../../swarmfile/external.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
+import { tokensAfter } from '../../swarmfile/schedule.js'
 import type { NewEvent } from '../events.js'
 import { presentWorkers } from '../ledger/ledger.js'
 import type { Validated } from '../messages.js'
 import type { Report } from '../reports.js'
-import { tokensPerStepIn } from '../sites/progress.js'
+import { tokenCountIn } from '../sites/progress.js'
 import type { PeerSetup, PeerState, Replica } from '../state.js'
 import { change, emit, report, type StepContext, sendToLeader, warn } from '../step-context.js'
 import { delegateOf, isSlowAtValidating } from './delegating.js'
@@ -184,7 +185,7 @@ export function lossReport(
   loss: number,
 ): Extract<Report, { type: 'validated' }> {
   const steps = stepsUntil(state, version)
-  const work = steps !== undefined && { steps, tokens: Math.round(steps * tokensPerStepIn(state)) }
+  const work = steps !== undefined && { steps, tokens: Math.round(tokensAfter(steps, tokenCountIn(state))) }
   return { type: 'validated', version, loss, perplexity: Math.exp(loss), ...work }
 }
 

@@ -40,7 +40,7 @@ import {
   mostSteps,
   siteOf,
 } from '../../ledger/ledger.js'
-import { sitesProgress, tokensPerStepIn } from '../../sites/progress.js'
+import { sitesProgress, tokenCountIn } from '../../sites/progress.js'
 import type { PeerSetup } from '../../state.js'
 import { changeRounds, changeTimes, type StepContext } from '../../step-context.js'
 import { shareOfTeam, teammatesIn } from '../../teams/leader/grouping.js'
@@ -83,7 +83,10 @@ function tuneOnce(ctx: StepContext): void {
     links: measureLinks(ctx, lead, upkeepMs, msToSteps(1, speed)),
     epochFactor: epochFactorOf(ctx, lead),
     horizon: horizonAt(ctx, lead, defaultSteps),
-    keptRate: setup.keepsRate ? lead.proposed.tuned?.tuning.innerRate : undefined,
+    keptRate:
+      setup.keepsRate && recipeChooses(setup.run, 'inner.learningRate')
+        ? lead.proposed.tuned?.tuning.innerRate
+        : undefined,
   }
   const tuning = tuningFor(facts)
   const isUrgent = facts.links !== undefined && changesTraffic(lead.proposed.tuned?.tuning ?? tuning, tuning)
@@ -128,7 +131,7 @@ const maxHoldShareOfRun = 1 / 20
  * fluctuate throughout a run, so the wait before other changes doubles each time.
  */
 function shouldRetune({ tuned, window }: LedgerState, tuning: Tuning, horizon: Horizon | null): boolean {
-  if (tuned === undefined || !hasSameWorkers(tuned.tuning, tuning)) return true
+  if (tuned === undefined || tuned.isOutdated || !hasSameWorkers(tuned.tuning, tuning)) return true
   // Rounds are shortened at once when a slow link recovers, because long rounds add epochs to a short run.
   if (tuned.tuning.epochFactor !== undefined && 2 * tuning.localSteps < tuned.tuning.localSteps) return true
   const rounds = runLengthInSteps(horizon, tuned.tuning.localSteps) / tuned.tuning.localSteps
@@ -259,7 +262,7 @@ function horizonAt(ctx: StepContext, lead: LeaderState, steps: number): Horizon 
     {
       version: lead.proposed.version,
       steps: lead.proposed.steps,
-      tokensPerStep: tokensPerStepIn(ctx.state),
+      ...tokenCountIn(ctx.state),
       epochPlan: currentEpochPlan(ctx.state),
       time: timeLimitOf(ctx),
       priorSteps: setup.priorSteps,
