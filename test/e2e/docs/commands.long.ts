@@ -40,11 +40,12 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
   [/^skein .* -- .* train\.py$/, withPython({ until: /step \d+ of \d+/ })],
   [/^skein up .*--engine torch/, withPython({ append: `${few} ${nano}` })],
   [/^skein bench engine .*--against torch/, withPython({ append: '--size nano --threads 1' })],
+  [/ wandb\b/, { needs: 'an account with Weights & Biases' }],
   [/pip install /, { needs: "Python's registry" }],
   [/--python PYTHON/, { needs: 'torchft or TRL, and up to an hour' }],
   [/python (test|peers)\//, { needs: 'a clone, and TRL or minutes' }],
   [/^npm run test:suite -- forgetting/, { needs: 'half an hour, and three published models' }],
-  [/^npm run test:suite -- vectors/, { needs: 'a quiet machine for a quarter of an hour' }],
+  [/^npm run test:suite -- (vectors|torch-team)/, { needs: 'a quiet machine for a quarter of an hour' }],
   [/npx mocha/, { needs: 'half an hour; test:long runs it with fewer seeds' }],
   [
     /^skein up --resume --out runs\/pretrain|^(skein export|lm_eval|tensorboard) .*runs\/pretrain/,
