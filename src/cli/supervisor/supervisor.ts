@@ -349,7 +349,8 @@ export class Supervisor {
 
   /** Whether the run ends with the local peers: the leader is one of them, and no replica is on another machine. */
   isWholeRun(): boolean {
-    return this.#leader !== null && ![...this.#elsewhere.values()].includes(true)
+    const areVotersHere = this.#voters.every((voter) => this.#options.peers.includes(voter))
+    return this.#leader !== null && areVotersHere && ![...this.#elsewhere.values()].includes(true)
   }
 
   /** Whether every member of the run is being stopped. */

@@ -13,6 +13,7 @@ import { nameOf } from './leading/raft/proposals.js'
 import { allVoters, isMajority, isVoter } from './ledger/configuration.js'
 import { isAtLeastAsUpToDate, lastPoint } from './ledger/log.js'
 import type { AskVote, LogPoint, Vote } from './messages.js'
+import { startReasons } from './reasons.js'
 import type { Campaign } from './state.js'
 import { change, emit, refuse, type StepContext, send } from './step-context.js'
 import {
@@ -48,8 +49,8 @@ export function onTakeOver(ctx: StepContext, from: PeerId): void {
 
 function campaignReason(ctx: StepContext): string {
   const { leader, connected, heardLeaderAt, term, replica } = ctx.state
-  if (replica?.ledger.index === 0 && replica.log.length === 0) return 'it founded the run'
-  if (leader === null) return 'there was no leader'
+  if (replica?.ledger.index === 0 && replica.log.length === 0) return startReasons.founded
+  if (leader === null) return startReasons.resumed
   const name = `${nameOf(ctx, leader)}, the leader of term ${term},`
   if (leader === ctx.state.setup.self.id)
     return `${name} had stepped down, and no better candidate came forward`

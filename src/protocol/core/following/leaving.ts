@@ -2,24 +2,24 @@
 //
 // A leader transfers its leadership, a voter waits for its removal, and a plain worker fetches the newest model. The
 // `leaving` timer bounds each of these waits, and a second request to stop ends the peer at once.
+
 import { leavingMs, silenceMs } from '../deadlines.js'
 import { configureIfDue } from '../leading/raft/configuring.js'
 import { successorOf, transferLeadership } from '../leading/raft/leadership-transfer.js'
 import { isIndispensable, isMajority, isVoter } from '../ledger/configuration.js'
 import { presentReplicas } from '../ledger/ledger.js'
 import type { VersionReady } from '../messages.js'
+import { stoppedByUser } from '../reasons.js'
 import { change, emit, type StepContext, sendToLeader } from '../step-context.js'
 import { isElectable } from '../terms.js'
 import { fetchNewestModel, hasNewestModel } from './newest.js'
 import { stopWork } from './worker.js'
 
-const defaultReason = 'stopped by its user'
-
 /**
  * Begins the shutdown, as after Ctrl-C. The round in progress is dropped, and everything durable is kept. If all peers
  * stop `together`, nothing is handed over, because the voters would remove each other until only one was left.
  */
-export function onStopRequested(ctx: StepContext, together: boolean, reason = defaultReason): void {
+export function onStopRequested(ctx: StepContext, together: boolean, reason = stoppedByUser): void {
   if (ctx.state.leaving) return leave(ctx)
   stopWork(ctx)
   if (together) return leave(ctx)
@@ -88,5 +88,5 @@ export function announceLeaving(ctx: StepContext): void {
 export function leave(ctx: StepContext): void {
   if (ctx.state.ended) return
   change(ctx, { ended: true })
-  emit(ctx, { type: 'end', outcome: 'stopped', reason: ctx.state.leaving || defaultReason })
+  emit(ctx, { type: 'end', outcome: 'stopped', reason: ctx.state.leaving || stoppedByUser })
 }

@@ -5,7 +5,7 @@ import type { Configuration } from './ledger.js'
 /** Possible sizes of a voter set. An even size tolerates no more failures than the odd one below it. */
 const voterSetSizes = [5, 3, 1] as const
 
-type VoterSets = Pick<Configuration, 'voters' | 'next'>
+export type VoterSets = Pick<Configuration, 'voters' | 'next'>
 
 export const isVoter = ({ voters, next }: VoterSets, peer: PeerId): boolean =>
   voters.includes(peer) || next?.includes(peer) === true

@@ -3,11 +3,18 @@
 import { rateAt } from '../../inner/learning-rate.js'
 import { batchesIn } from '../../records.js'
 import { nameOf } from '../leading/raft/proposals.js'
+import { startReasons } from '../reasons.js'
 import { findSite } from '../sites/progress.js'
 import { warnOfAbsence } from '../sites/table.js'
 import { refuse, report, type StepContext } from '../step-context.js'
+import type { VoterSets } from './configuration.js'
 import type { AppliedRound, Entry } from './entries.js'
 import { type LedgerState, memberOf, siteOf } from './ledger.js'
+
+function reportVoters(ctx: StepContext, { voters, next }: VoterSets, reason: string): void {
+  const names = (peers: VoterSets['voters']) => peers.map((peer) => nameOf(ctx, peer))
+  report(ctx, { type: 'voters', voters: names(voters), next: next && names(next), reason })
+}
 
 /** Reports a committed entry. `before` is the ledger state that the entry was applied to. */
 export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState): void {
@@ -22,6 +29,9 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
         id: entry.leader,
         reason: entry.reason,
       })
+      // A command that resumes the run knows nothing of earlier entries.
+      if (entry.reason.startsWith(startReasons.resumed) && before.configuration.voters.length > 1)
+        reportVoters(ctx, before.configuration, 'unchanged')
       break
     case 'admit': {
       const { name, peer: id, cluster, replica } = entry
@@ -55,12 +65,7 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
       refuse(ctx, 'peer', nameOf(ctx, entry.who), entry.reason)
       break
     case 'configure':
-      report(ctx, {
-        type: 'voters',
-        voters: entry.voters.map((voter) => nameOf(ctx, voter)),
-        next: entry.next?.map((voter) => nameOf(ctx, voter)) ?? null,
-        reason: entry.reason,
-      })
+      reportVoters(ctx, entry, entry.reason)
       break
     case 'assign': {
       const { assignment, speed, fastest: maxSpeed, window } = entry
