@@ -1,14 +1,16 @@
 // Messages between a tab's page and the thread that runs its peer.
+import type { AssignmentId } from '../../base/ids.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import type { PeerStatus } from '../../protocol/ports/status.js'
+import type { Ending } from '../runtime/driver.js'
 
 export type TabCommand =
   /** `identity` is the one from before a reload; null for a new one. */
   | { readonly do: 'find'; readonly ticket: string; readonly identity: Uint8Array | null }
   | { readonly do: 'train'; readonly name: string }
   | { readonly do: 'stop' }
-  /** `share` of the time in which the tab may compute; 0 pauses it. */
-  | { readonly do: 'take'; readonly share: number }
+  /** `share` of the time in which the tab may compute, unless it is paused. */
+  | { readonly do: 'take'; readonly share: number; readonly isPaused: boolean }
   /** Has the model continue a text, or answer it. Ignored until there is a version. */
   | { readonly do: 'write'; readonly prompt: string }
   | { readonly do: 'save' }
@@ -37,5 +39,10 @@ export type TabEvent =
   /** The whole text so far, and why it broke off, if it did. */
   | { readonly is: 'text'; readonly text: string; readonly isWhole: boolean; readonly failure?: string }
   | { readonly is: 'file'; readonly name: string; readonly content: Blob }
-  | { readonly is: 'ended'; readonly finished: boolean }
+  | { readonly is: 'leader'; readonly isReached: boolean }
+  /** A round of this tab has become part of the model. */
+  | { readonly is: 'applied'; readonly assignment: AssignmentId }
+  /** The run has gone on to another stage, which the tab has to join anew. */
+  | { readonly is: 'superseded' }
+  | ({ readonly is: 'ended' } & Pick<Ending, 'outcome' | 'reason'>)
   | { readonly is: 'failed'; readonly why: string }

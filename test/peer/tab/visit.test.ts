@@ -1,7 +1,7 @@
 // The state of a tab's page, built from the messages of its peer.
 import assert from 'node:assert/strict'
 import type { TabEvent } from '../../../src/peer/tab/messages.js'
-import { afterEvent, newVisit, shareOf, type Visit } from '../../../src/peer/tab/page/visit.js'
+import { afterEvent, newVisit, peerName, type Visit } from '../../../src/peer/tab/page/visit.js'
 import type { EventRecord, Report } from '../../../src/protocol/core/reports.js'
 import type { PeerStatus } from '../../../src/protocol/ports/status.js'
 
@@ -35,19 +35,33 @@ describe('A visit of a tab to a run', () => {
       record({ type: 'contributed' } as Report),
     )
     assert.equal(trained.stage, 'training')
-    assert.deepEqual([trained.steps, trained.rounds, trained.loss], [2, 1, 2.5])
-    assert.equal(told(trained, { is: 'ended', finished: true }).stage, 'finished')
-    assert.equal(told(trained, { is: 'ended', finished: false }).stage, 'stopped')
+    assert.deepEqual([trained.steps, trained.rounds, trained.loss], [0, 0, 2.5])
+    const { steps, rounds } = told(trained, { is: 'applied', assignment: 'a1' as never })
+    assert.deepEqual([steps, rounds], [2, 1])
+    assert.equal(told(trained, { is: 'ended', outcome: 'finished', reason: '' }).stage, 'finished')
+    assert.equal(told(trained, { is: 'ended', outcome: 'stopped', reason: '' }).stage, 'stopped')
   })
 
-  it('knows its share of all rounds since it joined, and uses no time while it is paused', () => {
+  it('knows its share of all rounds since it joined', () => {
     const at = (version: number): TabEvent => ({ is: 'standing', standing: { version } as PeerStatus })
     const { since, standing } = told(loading, at(7), at(12))
     assert.deepEqual([since, standing?.version], [7, 12])
-    assert.deepEqual(
-      [newVisit, { ...newVisit, isEasy: true }, { ...newVisit, isEasy: true, isPaused: true }].map(shareOf),
-      [1, 0.5, 0],
-    )
+  })
+
+  it('forgets a warning once the leader is back', () => {
+    const leader = (isReached: boolean): TabEvent => ({ is: 'leader', isReached })
+    const warned = told(loading, record({ type: 'warning', message: 'No sign of life' }))
+    assert.equal(told(warned, leader(true)).warning, 'No sign of life')
+    assert.equal(told(warned, leader(false), leader(true)).warning, null)
+  })
+
+  it('takes names as people write them', () => {
+    assert.deepEqual(['María', ' Anna  Lee ', 'x'.repeat(40), '雁'].map(peerName), [
+      'Maria',
+      'Anna-Lee',
+      'x'.repeat(32),
+      '',
+    ])
   })
 
   it('says why it failed', () => {

@@ -2,12 +2,10 @@
 import { bytes, count, loss } from '../../../views/format/numbers.js'
 import { Facts } from '../../../views/web/browser/facts.js'
 import type { InvitedRun } from '../messages.js'
-import type { Visit } from './visit.js'
+import { isActive, peerName, type Visit } from './visit.js'
 
 interface AppProps {
   readonly visit: Visit
-  /** Name of this tab's peer. */
-  readonly name: string
   readonly train: (name: string) => void
   readonly stop: () => void
   readonly again: () => void
@@ -18,8 +16,8 @@ interface AppProps {
   readonly save: () => void
 }
 
-export function App({ visit, name, train, stop, again, take, write, save }: AppProps) {
-  const { stage, run, why } = visit
+export function App({ visit, train, stop, again, take, write, save }: AppProps) {
+  const { stage, run, why, name } = visit
   return (
     <>
       <header>
@@ -33,29 +31,31 @@ export function App({ visit, name, train, stop, again, take, write, save }: AppP
       <section>
         {stage === 'looking' && <p role="status">Looking for the run…</p>}
         {stage === 'invited' && run !== null && <Invitation {...{ run, name, train }} />}
-        {(stage === 'loading' || stage === 'training') && <Training {...{ visit, stop, take }} />}
+        {isActive(visit) && <Training {...{ visit, stop, take }} />}
         {stage === 'finished' && <p role="status">The run is over. Thank you for {given(visit)}.</p>}
         {stage === 'stopped' && (
-          <p role="status">Stopped after {given(visit)}. Your contributions stay in the model.</p>
+          <p role="status">
+            Stopped after {given(visit)}.{visit.rounds > 0 && ' Your contributions stay in the model.'}
+          </p>
         )}
-        {stage === 'failed' && (
+        {(stage === 'failed' || stage === 'turned-away') && (
           <p role="alert" class="bad">
             {why}
           </p>
         )}
-        {(stage === 'stopped' || stage === 'failed') && (
+        {['stopped', 'failed', 'turned-away'].includes(stage) && (
           <button type="button" onClick={again}>
             Try again
           </button>
         )}
       </section>
-      {visit.version > 0 && stage !== 'failed' && <Model {...{ visit, write, save }} />}
+      {visit.version > 0 && <Model {...{ visit, write, save }} />}
     </>
   )
 }
 
 function Model({
-  visit: { run, text, version, isPaused },
+  visit: { run, text, version, stage },
   write,
   save,
 }: Pick<AppProps, 'visit' | 'write' | 'save'>) {
@@ -65,7 +65,9 @@ function Model({
   }
   return (
     <section>
-      <h2>The model so far, version {version}</h2>
+      <h2>
+        {stage === 'finished' ? 'The final model' : 'The model so far'}, version {version}
+      </h2>
       {run?.writes && (
         <form onSubmit={submit}>
           <label>
@@ -76,7 +78,7 @@ function Model({
               required
             />
           </label>
-          <button type="submit" disabled={isPaused || (text !== null && !text.isWhole)}>
+          <button type="submit" disabled={text !== null && !text.isWhole}>
             {run.answers ? 'Ask' : 'Write'}
           </button>
         </form>
@@ -111,17 +113,14 @@ interface InvitationProps {
 
 /** Rounds of this tab, out of those of all peers since it joined. */
 const ofAll = ({ rounds, standing, since }: Visit): string =>
-  standing === null
+  standing === null || since === null
     ? count(rounds)
     : `${count(rounds)} of ${count(Math.max(rounds, standing.version - since))}`
-
-/** The rule for all peer names. */
-const nameShape = '[A-Za-z0-9][A-Za-z0-9\\-]{0,31}'
 
 function Invitation({ run, name, train }: InvitationProps) {
   const submit = (event: SubmitEvent) => {
     event.preventDefault()
-    train(String(new FormData(event.currentTarget as HTMLFormElement).get('name')))
+    train(peerName(String(new FormData(event.currentTarget as HTMLFormElement).get('name'))))
   }
   return (
     <>
@@ -140,13 +139,14 @@ function Invitation({ run, name, train }: InvitationProps) {
       )}
       <form onSubmit={submit}>
         <label>
-          Your name, as the others will see it
+          Your name for the others, in Latin letters or digits
           <input
             name="name"
-            value={name}
+            defaultValue={name}
             required
-            pattern={nameShape}
-            title="up to 32 letters, digits and hyphens"
+            onInput={({ currentTarget: input }) =>
+              input.setCustomValidity(peerName(input.value) === '' ? 'Use Latin letters or digits.' : '')
+            }
           />
         </label>
         <button type="submit">Train with us</button>
@@ -159,13 +159,19 @@ function Invitation({ run, name, train }: InvitationProps) {
 const digitsOf = (speed: number): number => (speed < 1 ? 2 : speed < 10 ? 1 : 0)
 
 function Training({ visit, stop, take }: Pick<AppProps, 'visit' | 'stop' | 'take'>) {
-  const { stage, engine, download, stepsPerSecond, standing, doing, warning, isPaused } = visit
+  const { stage, engine, download, stepsPerSecond, standing, doing, warning, isPaused, reachesLeader } = visit
   const facts: readonly (readonly [string, string])[] = [
-    ['steps/s', stepsPerSecond === null ? '…' : stepsPerSecond.toFixed(digitsOf(stepsPerSecond))],
-    ['steps', count(visit.steps)],
+    [
+      'steps/s',
+      isPaused || !reachesLeader
+        ? '0'
+        : stepsPerSecond === null
+          ? '…'
+          : stepsPerSecond.toFixed(digitsOf(stepsPerSecond)),
+    ],
+    ['steps contributed', count(visit.steps)],
     ['rounds contributed', ofAll(visit)],
     ['loss', visit.loss === null ? '…' : loss(visit.loss)],
-    ['model version', standing === null ? '…' : String(standing.version)],
   ]
   const others = standing?.members.filter(({ present }) => present).map(({ name }) => name) ?? []
   return (
@@ -197,9 +203,11 @@ function Training({ visit, stop, take }: Pick<AppProps, 'visit' | 'stop' | 'take
       ) : (
         <>
           <p role="status">
-            {isPaused
-              ? 'Paused. This machine computes nothing, and the others continue without it.'
-              : `This machine is training with the others${doing === '' ? '' : ` (now: ${doing})`}.`}
+            {!reachesLeader
+              ? 'Waiting for the run, which may be stopped. This tab goes on by itself when it is back.'
+              : isPaused
+                ? 'Paused. This machine computes nothing, and the others continue without it.'
+                : `This machine is training with the others${doing === '' ? '' : ` (now: ${doing})`}.`}
           </p>
           <Facts all={facts} />
           {engine !== null && (
@@ -208,10 +216,10 @@ function Training({ visit, stop, take }: Pick<AppProps, 'visit' | 'stop' | 'take
               {engine.threads > 1 && `, ${engine.threads} threads`}: {engine.reason}.
             </p>
           )}
-          {others.length > 0 && <p>Peers in the run: {others.join(', ')}.</p>}
+          {reachesLeader && others.length > 0 && <p>Peers in the run: {others.join(', ')}.</p>}
         </>
       )}
-      {warning !== null && <p class="bad">{warning}</p>}
+      {reachesLeader && warning !== null && <p class="bad">{warning}</p>}
     </>
   )
 }

@@ -1,27 +1,56 @@
-// What a tab remembers across a reload: its identity in a run, and whether it was training.
+// What a browser remembers of a link: the identity and the settings of its peer, and which tab was training.
+import type { Lasting } from './visit.js'
 
-export interface SavedSession {
+export interface SavedSession extends Lasting {
   readonly identity: Uint8Array
-  readonly name: string
+  /** Only this belongs to the tab, so that a reload goes on training while a link that is opened again asks first. */
   readonly trains: boolean
 }
 
-// Separate for each tab, because two peers with the same identity would conflict.
-const keyOf = (ticket: string): string => `skein ${ticket.slice(-32)}`
+/** Another tab answers within this time, even in the background. */
+const answerMs = 300
 
-export function loadSession(ticket: string): SavedSession | null {
-  try {
-    const { identity, ...rest } = JSON.parse(sessionStorage.getItem(keyOf(ticket)) ?? 'null')
-    return { ...rest, identity: Uint8Array.from(identity) }
-  } catch {
-    return null
+export class SavedSessions {
+  readonly #key: string
+  readonly #otherTabs: BroadcastChannel
+
+  /** @param isInUse whether this tab runs the link's peer */
+  constructor(ticket: string, isInUse: () => boolean) {
+    this.#key = `skein ${ticket.slice(-32)}`
+    this.#otherTabs = new BroadcastChannel(this.#key)
+    this.#otherTabs.addEventListener('message', ({ data }) => {
+      if (data === 'asks' && isInUse()) this.#otherTabs.postMessage('in use')
+    })
   }
-}
 
-export function saveSession(ticket: string, { identity, ...rest }: SavedSession): void {
-  try {
-    sessionStorage.setItem(keyOf(ticket), JSON.stringify({ ...rest, identity: [...identity] }))
-  } catch {
-    // If the browser stores nothing, the tab returns as a new peer.
+  load(): SavedSession | null {
+    try {
+      const { identity, ...rest } = JSON.parse(localStorage.getItem(this.#key) ?? 'null')
+      return {
+        ...rest,
+        identity: Uint8Array.from(identity),
+        trains: sessionStorage.getItem(this.#key) === 'true',
+      }
+    } catch {
+      return null
+    }
+  }
+
+  save({ identity, trains, ...rest }: SavedSession): void {
+    try {
+      localStorage.setItem(this.#key, JSON.stringify({ ...rest, identity: [...identity] }))
+      sessionStorage.setItem(this.#key, String(trains))
+    } catch {
+      // If the browser stores nothing, the tab returns as a new peer.
+    }
+  }
+
+  /** Two tabs with one identity would take each other's place. Web Locks would tell at once, but only secure pages have them. */
+  isUsedElsewhere(): Promise<boolean> {
+    return new Promise((resolve) => {
+      this.#otherTabs.onmessage = ({ data }) => data === 'in use' && resolve(true)
+      this.#otherTabs.postMessage('asks')
+      setTimeout(() => resolve(false), answerMs)
+    })
   }
 }

@@ -1,10 +1,31 @@
 // The state that the tab's page shows, built from the messages of the peer's thread.
 import type { EventRecord } from '../../../protocol/core/reports.js'
 import type { PeerStatus } from '../../../protocol/ports/status.js'
+import type { Ending } from '../../runtime/driver.js'
 import type { InvitedRun, TabEvent } from '../messages.js'
 
-export interface Visit {
-  readonly stage: 'looking' | 'invited' | 'loading' | 'training' | 'finished' | 'stopped' | 'failed'
+/** What a tab keeps when it is reloaded, or its link is opened again. */
+export interface Lasting {
+  /** Name of the tab's peer. */
+  readonly name: string
+  /** The rounds that have become part of the model, and their steps. */
+  readonly rounds: number
+  readonly steps: number
+  /** Version of the run in the leader's first report. Each applied round makes a new version. */
+  readonly since: number | null
+  /** Whether the tab computes only half of the time. */
+  readonly isEasy: boolean
+  readonly isPaused: boolean
+}
+
+export interface Visit extends Lasting {
+  readonly stage:
+    | 'looking'
+    | 'invited'
+    | 'loading'
+    | 'training'
+    | 'failed'
+    | Exclude<Ending['outcome'], 'failed'>
   /** The run that the link invites to; null until a member has described the run. */
   readonly run: InvitedRun | null
   readonly why: string | null
@@ -12,9 +33,8 @@ export interface Visit {
   readonly download: { readonly what: string; readonly bytes: number; readonly total: number } | null
   readonly engine: { readonly name: string; readonly reason: string; readonly threads: number } | null
   readonly stepsPerSecond: number | null
-  readonly steps: number
-  /** Rounds whose results were sent to the run. */
-  readonly rounds: number
+  /** The steps taken in the latest rounds, which count once the round is applied. */
+  readonly open: readonly (readonly [assignment: string, steps: number])[]
   readonly loss: number | null
   readonly doing: string
   /** Version of the run's model that the tab has. */
@@ -28,19 +48,39 @@ export interface Visit {
   } | null
   /** Status reported by the leader. */
   readonly standing: PeerStatus | null
-  /** Version of the run in the leader's first report. Each contributed round makes a new version. */
-  readonly since: number
-  /** Whether the tab computes only half of the time. */
-  readonly isEasy: boolean
-  /** Whether the tab is paused. */
-  readonly isPaused: boolean
+  readonly reachesLeader: boolean
+  /** Whether the model has been downloaded since the tab stopped training. */
+  readonly isSaved: boolean
   readonly warning: string | null
 }
 
-/** The share of the time in which the tab may compute. */
-export const shareOf = ({ isEasy, isPaused }: Visit): number => (isPaused ? 0 : isEasy ? 0.5 : 1)
+export const lastingOf = ({ name, rounds, steps, since, isEasy, isPaused }: Lasting): Lasting => ({
+  name,
+  rounds,
+  steps,
+  since,
+  isEasy,
+  isPaused,
+})
+
+export const isActive = ({ stage }: Visit): boolean => stage === 'loading' || stage === 'training'
+
+/** Turns a name as people write it into that of a peer; empty if nothing of it can be used. */
+export const peerName = (typed: string): string =>
+  (
+    typed
+      .normalize('NFKD')
+      .replace(/\p{M}/gu, '')
+      .match(/[a-z0-9]+/gi) ?? []
+  )
+    .join('-')
+    .slice(0, 32)
+
+/** More than a worker has open at once. */
+const OPEN_ROUNDS = 16
 
 export const newVisit: Visit = {
+  name: '',
   stage: 'looking',
   run: null,
   why: null,
@@ -54,7 +94,10 @@ export const newVisit: Visit = {
   version: 0,
   text: null,
   standing: null,
-  since: 0,
+  since: null,
+  open: [],
+  reachesLeader: true,
+  isSaved: false,
   isEasy: false,
   isPaused: false,
   warning: null,
@@ -70,16 +113,31 @@ export function afterEvent(visit: Visit, told: TabEvent): Visit {
       return {
         ...visit,
         standing: told.standing,
-        since: visit.standing === null ? told.standing.version : visit.since,
+        since: visit.since ?? told.standing.version,
       }
     case 'text': {
       const { is: _, ...written } = told
       return visit.text === null ? visit : { ...visit, text: { ...visit.text, ...written } }
     }
+    case 'leader':
+      // A warning from the time without a leader is outdated.
+      return { ...visit, reachesLeader: told.isReached, ...(!visit.reachesLeader && { warning: null }) }
+    case 'applied': {
+      const [, steps = 0] = visit.open.find(([id]) => id === told.assignment) ?? []
+      return { ...visit, rounds: visit.rounds + 1, steps: visit.steps + steps }
+    }
     case 'file':
+      return { ...visit, isSaved: !isActive(visit) }
+    case 'superseded':
       return visit
-    case 'ended':
-      return { ...visit, stage: told.finished ? 'finished' : 'stopped' }
+    case 'ended': {
+      const { outcome, reason } = told
+      const why =
+        outcome === 'failed'
+          ? `The run has failed: ${reason}.`
+          : `The run does not accept this tab: ${reason}.`
+      return { ...visit, stage: outcome, why, isPaused: false }
+    }
     case 'failed':
       return { ...visit, stage: 'failed', why: told.why }
   }
@@ -95,10 +153,10 @@ function changeBy(visit: Visit, record: EventRecord): Partial<Visit> {
       const { engine: name, reason, threads, stepsPerSecond } = record
       return { stage: 'training', engine: { name, reason, threads }, stepsPerSecond }
     }
-    case 'step-loss':
-      return { steps: visit.steps + 1, loss: record.loss }
-    case 'contributed':
-      return { rounds: visit.rounds + 1 }
+    case 'step-loss': {
+      const others = visit.open.filter(([id]) => id !== record.assignment).slice(1 - OPEN_ROUNDS)
+      return { open: [...others, [record.assignment, record.step]], loss: record.loss }
+    }
     case 'status':
       return {
         doing: record.phase,

@@ -13,7 +13,6 @@ import { Membership } from '../../join/membership.js'
 import { whyNoBrowser } from '../../join/startup-tickets.js'
 import { Inbox } from '../../phases/inbox.js'
 import type { Reporter } from '../../reporter.js'
-import { reasonOf } from '../../runtime/reason.js'
 import { initialBytes } from './tab-text.js'
 
 export interface FoundRun {
@@ -30,6 +29,7 @@ const askAgainMs = 1_000
 
 /**
  * @param isLooking whether the user has yet to decide, so that a ticket must not lose one of its limited uses
+ * @param superseded is called if a member turns out to be in a later stage of the run
  * @throws Error if no member answers, or if browsers cannot join the run
  */
 export async function findRun(
@@ -37,14 +37,10 @@ export async function findRun(
   privateKey: Uint8Array,
   reporter: Pick<Reporter, 'report'>,
   isLooking: boolean,
+  superseded: () => void,
 ): Promise<FoundRun> {
   const ticket = readTicket(text)
   const inbox = new Inbox(reporter)
-  const superseded = () =>
-    reporter.report({
-      type: 'warning',
-      message: 'The run continues on new data. Reload this page to rejoin it.',
-    })
   const isVisitor = isLooking && ticket.invitation?.chain.at(-1)?.limits?.uses !== undefined
   const membership = await Membership.ofGuest(privateKey, ticket, { superseded, isVisitor })
   if (membership !== null) inbox.invitationOf = (peer) => membership.invitationOf(peer)
@@ -68,28 +64,31 @@ export async function findRun(
 }
 
 async function firstAnswer(mesh: Mesh, { run, addresses }: Ticket) {
-  const failures: string[] = []
-  for (const address of inOrder(addresses, location)) {
-    try {
-      const member = await mesh.dial(address)
-      const ask = () => mesh.hello(member, { run, config: null, name: 'browser' })
-      let answer = await ask()
-      while (answer.refusal === 'unconfirmed') {
-        await new Promise((resolve) => setTimeout(resolve, askAgainMs))
-        answer = await ask()
-      }
-      if (answer.otherVersion !== undefined) throw new Error(versionRefusal(answer.otherVersion))
-      if (answer.accepted) return { member, genesis: parseGenesis(answer.genesis) }
-      failures.push(answer.reason)
-    } catch (error) {
-      failures.push(reasonOf(error))
-    }
+  const usable = inOrder(addresses, location)
+  if (usable.length === 0)
+    throw new Error(
+      'The ticket in this link has no address that a browser can reach. Ask for a link that a peer prints with --link.',
+    )
+  for (const address of usable) {
+    const { member, answer } = (await answerAt(mesh, address, run).catch(() => null)) ?? {}
+    if (member === undefined || answer === undefined) continue
+    if (answer.otherVersion !== undefined) throw new Error(versionRefusal(answer.otherVersion))
+    if (answer.accepted) return { member, genesis: parseGenesis(answer.genesis) }
+    if (!answer.later)
+      throw new Error(`The run does not accept this link: ${answer.reason}. Ask for a new one.`)
   }
   throw new Error(
-    failures.length === 0
-      ? 'The ticket in this link has no address that a browser can reach. Ask for a link that a peer prints with --link.'
-      : `No member of the run answered (${[...new Set(failures)].join('; ')}). Ask whether the run is still going, and for a new link.`,
+    'No member of the run answered. The run may be over or stopped, or out of reach from this network. Ask whether it is still going, and for a new link.',
   )
+}
+
+async function answerAt(mesh: Mesh, address: string, run: Ticket['run']) {
+  const member = await mesh.dial(address)
+  for (;;) {
+    const answer = await mesh.hello(member, { run, config: null, name: 'browser' })
+    if (answer.refusal !== 'unconfirmed') return { member, answer }
+    await new Promise((resolve) => setTimeout(resolve, askAgainMs))
+  }
 }
 
 export const modelIn = ({ run, data: { vocabulary, sample } }: Genesis): Architecture =>

@@ -13,7 +13,7 @@ import { isOfLanguage } from '../../../training/model/config.js'
 import { metadataOf, templateOfRun } from '../../checkpoints/checkpoint-metadata.js'
 import { checkpointBytes } from '../../checkpoints/checkpoints.js'
 import { type FoundRun, modelIn } from './find-run.js'
-import { requestFor } from './prompt.js'
+import { loadJinja, requestFor } from './prompt.js'
 import type { HeldTheta } from './thetas.js'
 
 /** Long enough to judge the model, short enough not to wait long. */
@@ -28,6 +28,8 @@ export interface SavedFile {
 export async function tokenizerOf({ genesis, mesh, member }: FoundRun): Promise<Tokenizer | null> {
   const { run, data } = genesis
   if (!isOfLanguage(run.model)) return null
+  // The page's server may be gone by the time of the first question.
+  if (templateOfRun(genesis, null) !== undefined) await loadJinja()
   if (data.tokenizer === undefined) return openRunTokenizer(run.data)
   const bytes = await mesh.fetch({ kind: 'tokenizer' }, [member], hash(data.tokenizer), {
     atMost: TOKENIZER_BYTES,
@@ -47,6 +49,7 @@ function withoutText({ tokens, ...setup }: TrainerSetup): TrainerSetup {
 export class LatestModel {
   /** A second engine next to the one that trains, opened when the user first asks for a text. */
   #writer: Trainer | null = null
+  #retired: Trainer | null = null
 
   /** @param hasRoom whether the page has the memory for a second engine now */
   constructor(
@@ -57,19 +60,24 @@ export class LatestModel {
     private readonly hasRoom: () => boolean,
   ) {}
 
+  /** Takes over the engine that has trained. Another could not be loaded once the page's server has gone. */
+  takeOver(trainer: Trainer): void {
+    this.#retired = trainer
+  }
+
   /** One at a time. @param show is called with the whole text so far, after every token */
   async write(prompt: string, show: (text: string) => void): Promise<void> {
     const { tokenizer } = this
     const held = this.newest()
     if (tokenizer === null || held === null) return
-    if (!this.hasRoom())
+    if (this.#retired === null && !this.hasRoom())
       throw new Error(
         'This machine has too little memory to run the model while it trains. Try again when the run is over, or click Stop first.',
       )
     const template = templateOfRun(this.found.genesis, tokenizer)
     const request = await requestFor(prompt, tokenizer, template, this.found.genesis.data.chats?.system)
-    this.#writer ??= await openTrainer(withoutText(this.setup), () => {})
-    const writer = this.#writer
+    if (this.#retired === null) this.#writer ??= await openTrainer(withoutText(this.setup), () => {})
+    const writer = (this.#writer ?? this.#retired) as Trainer
     const written: number[] = []
     const text = (isComplete: boolean) =>
       template === undefined ? tokenizer.decode(written) : shownAnswer(tokenizer.decode(written), isComplete)
@@ -81,7 +89,7 @@ export class LatestModel {
       })
     } finally {
       // Only the end of its thread gives back the memory for its copy of the base.
-      if (this.setup.adapted !== undefined) {
+      if (this.setup.adapted !== undefined && writer === this.#writer) {
         this.#writer = null
         await writer.close()
       }

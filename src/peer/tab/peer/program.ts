@@ -27,6 +27,7 @@ let reporter = reporterOf('browser')
 /** Returns the run that was found, with this tab admitted to it. */
 let enter: (() => Promise<FoundRun>) | null = null
 let peer: TabPeer | null = null
+let isPaused = false
 
 async function carryOut(order: TabCommand): Promise<void> {
   switch (order.do) {
@@ -37,6 +38,8 @@ async function carryOut(order: TabCommand): Promise<void> {
     case 'stop':
       return peer?.stop()
     case 'take':
+      isPaused = order.isPaused
+      peer?.pause(isPaused)
       return setShare(order.share)
     case 'write':
       return peer === null ? undefined : write(peer, order.prompt)
@@ -48,7 +51,9 @@ async function carryOut(order: TabCommand): Promise<void> {
 
 async function find(ticket: string, identity: Uint8Array): Promise<void> {
   const connect = (isLooking: boolean) =>
-    findRun(ticket, identity, { report: (report) => reporter.report(report) }, isLooking)
+    findRun(ticket, identity, { report: (report) => reporter.report(report) }, isLooking, () =>
+      tell({ is: 'superseded' }),
+    )
   const found = await connect(true)
   enter = async () => (found.membership?.isVisitor ? found.mesh.close().then(() => connect(false)) : found)
   const { genesis } = found
@@ -65,7 +70,10 @@ async function find(ticket: string, identity: Uint8Array): Promise<void> {
 async function train(run: FoundRun, name: string): Promise<void> {
   reporter = reporterOf(name)
   peer = await TabPeer.open(run, name, reporter)
-  tell({ is: 'ended', finished: await peer.train((standing) => tell({ is: 'standing', standing })) })
+  const ending = peer.train(tell)
+  peer.pause(isPaused)
+  const { outcome, reason } = await ending
+  tell({ is: 'ended', outcome, reason })
 }
 
 /** A failure to write must not stop the training. */

@@ -6,6 +6,9 @@ import { endsOf, plainTokens } from '../../../data/tokenizers/special-tokens.js'
 import type { Tokenizer } from '../../../data/tokenizers/tokenizer.js'
 import type { GenerationRequest } from '../../../protocol/ports/trainer.js'
 
+/** Only tabs whose model answers questions download it. */
+export const loadJinja = () => import('../../../data/chat/template.js')
+
 /** The prompt's tokens, and those at which to stop. With a chat template, the prompt is a question. */
 export async function requestFor(
   prompt: string,
@@ -15,8 +18,7 @@ export async function requestFor(
 ): Promise<Pick<GenerationRequest, 'prompt' | 'endings'>> {
   if (source === undefined)
     return { prompt: [...plainTokens(tokenizer, prompt)], endings: endsOf(tokenizer).map((id) => [id]) }
-  // Only tabs that ask a question download Jinja.
-  const template = (await import('../../../data/chat/template.js')).templateOf(source)
+  const template = (await loadJinja()).templateOf(source)
   const question = template.ask([...opening(system), { role: 'user', content: prompt }])
   return { prompt: [...tokenizer.encode(question)], endings: endTokensOf(template, tokenizer) }
 }

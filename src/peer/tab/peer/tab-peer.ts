@@ -5,7 +5,6 @@ import type { PeerId } from '../../../base/ids.js'
 import { sha256 } from '../../../base/node/sha256.js'
 import { wholeOf } from '../../../base/vectors.js'
 import type { Tokenizer } from '../../../data/tokenizers/tokenizer.js'
-import type { PeerStatus } from '../../../protocol/ports/status.js'
 import type { Trainer, TrainerSetup } from '../../../protocol/ports/trainer.js'
 import { originsOf, runIdOf } from '../../../protocol/swarmfile/genesis.js'
 import { openTrainer } from '../../../training/engine/threads/thread-trainer.js'
@@ -14,6 +13,7 @@ import { realWorld } from '../../real-world.js'
 import { prepareReplay } from '../../replay/prepare-replay.js'
 import type { Reporter } from '../../reporter.js'
 import { encodeGradient } from '../../runtime/coding.js'
+import type { Ending } from '../../runtime/driver.js'
 import { reasonOf } from '../../runtime/reason.js'
 import { Rounds } from '../../runtime/rounds.js'
 import { SwarmPeer } from '../../runtime/swarm-peer.js'
@@ -28,9 +28,11 @@ import {
   withoutTrainingApart,
   withReplaySetup,
 } from '../../setup.js'
+import { reachesLeader } from '../../status/missing-voters.js'
 import { PeerRefresh } from '../../status/peer-refresh.js'
 import { pulseReport } from '../../status/status.js'
 import type { StorableSnapshot } from '../../store/snapshot.js'
+import type { TabEvent } from '../messages.js'
 import type { FoundRun } from './find-run.js'
 import { LatestModel, tokenizerOf } from './latest-model.js'
 import { StoredInnerState } from './stored-inner-state.js'
@@ -51,7 +53,7 @@ export class TabPeer {
   readonly #account = new UsageMeter(realWorld.now)
   readonly #thetas = new Thetas()
   readonly #peer: SwarmPeer<StorableSnapshot>
-  #isOver = false
+  #tell: (event: TabEvent) => void = () => {}
 
   private constructor(
     private readonly found: FoundRun,
@@ -126,10 +128,10 @@ export class TabPeer {
   /**
    * Takes part until the run is over, or `stop` is called.
    *
-   * @param tell is called with the leader's status from time to time
-   * @returns whether the run is over
+   * @param tell gets the news that is in no record
    */
-  async train(tell: (status: PeerStatus) => void): Promise<boolean> {
+  async train(tell: (event: TabEvent) => void): Promise<Ending> {
+    this.#tell = tell
     const { mesh, inbox, membership } = this.found
     const { driver } = this.#peer
     if (membership !== null) membership.checks.core = driver
@@ -143,14 +145,18 @@ export class TabPeer {
     const pulse = setInterval(() => {
       const { leader } = driver.state
       say()
+      tell({ is: 'leader', isReached: reachesLeader(driver.state) })
       if (pulses++ % askEvery !== 0 || leader === null) return
       // An error is fine: the leader may be leaving, and then the next one is asked.
-      mesh.status(leader).then(tell, () => {})
+      mesh.status(leader).then(
+        (standing) => tell({ is: 'standing', standing }),
+        () => {},
+      )
       const { interClusterSent: interClusterBytes } = mesh.traffic()
-      if (interClusterBytes > 0) mesh.status(leader, { interClusterBytes }).catch(() => {})
+      mesh.status(leader, { interClusterBytes, timeSpent: this.#account.time.spent }).catch(() => {})
     }, pulseMs)
     try {
-      return (await driver.ended).outcome === 'finished'
+      return await driver.ended
     } finally {
       clearInterval(pulse)
       // The last version may have arrived in the meantime.
@@ -158,21 +164,24 @@ export class TabPeer {
       peerRefresh.close()
       await this.text.stream?.blocks.close()
       this.inner?.close()
-      await this.trainer.close()
-      this.#isOver = true
+      this.model.takeOver(this.trainer)
       await mesh.close()
     }
   }
 
   get #hasRoomToWrite(): boolean {
     const { total = 0, available = null } = this.trainer.info.memory ?? {}
-    return this.#isOver || available === null || total <= available
+    return available === null || total <= available
   }
 
   /** Replicas that the tab is connected to. */
   #replicas(): readonly PeerId[] {
     const here = new Set(this.found.mesh.peers())
     return this.#peer.driver.state.replicas.map(({ peer }) => peer).filter((peer) => here.has(peer))
+  }
+
+  pause(paused: boolean): void {
+    this.#peer.driver.dispatch({ type: 'pause-requested', paused })
   }
 
   stop(): void {
@@ -205,7 +214,9 @@ export class TabPeer {
               if (inner !== null)
                 this.inner?.save({ ...inner, m: await wholeOf(inner.m), v: await wholeOf(inner.v) })
             },
-            settle: done,
+            settle: async (assignment, outcome) => {
+              if (outcome === 'apply') this.#tell({ is: 'applied', assignment })
+            },
           },
           run: genesis.run,
           time: this.#account,
@@ -229,7 +240,9 @@ export class TabPeer {
       },
       report: reporter.report,
       beforeEffect: () => {},
-      observer: {},
+      observer: {
+        stepped: (_, after) => this.#account.time.watch(after, this.text.stream?.feed.wait !== undefined),
+      },
       isFatal: () => false,
       fail,
     })

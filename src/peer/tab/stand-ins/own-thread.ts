@@ -13,16 +13,10 @@ export let workerData: StartMessage['workerData'] | null = null
 /** Leads to the peer's thread. */
 let port: MessagePort
 let share = 1
-let wake = () => {}
 
 /** Pauses after some work, to keep to the thread's share of the time. It always lets messages through. */
 export async function rest(workedMs: number): Promise<void> {
-  if (share === 1) return setImmediate()
-  if (share > 0) await setTimeout(workedMs * (1 / share - 1))
-  while (share === 0)
-    await new Promise<void>((resolve) => {
-      wake = resolve
-    })
+  await (share === 1 ? setImmediate() : setTimeout(workedMs * (1 / share - 1)))
 }
 
 type Listener = (message: unknown) => void
@@ -47,10 +41,8 @@ export async function begin(): Promise<void> {
         resolve()
       } else if (data !== null && 'aborted' in data)
         (workerData as StartMessage['workerData']).aborted[0] = data.aborted
-      else if (data !== null && 'share' in data) {
-        share = data.share
-        wake()
-      } else void listening.then((listener) => listener(data))
+      else if (data !== null && 'share' in data) share = data.share
+      else void listening.then((listener) => listener(data))
     }
   })
 }

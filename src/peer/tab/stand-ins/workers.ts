@@ -9,7 +9,7 @@ export interface Exit {
   readonly exit: number
 }
 
-/** Sent to each thread: the share of the time in which it may compute. At 0 it waits until that changes. */
+/** Sent to each thread: the share of the time in which it may compute. */
 export interface Share {
   readonly share: number
 }
