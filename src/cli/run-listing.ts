@@ -10,7 +10,7 @@ import type { ExactMatch } from '../protocol/inner/exact-match.js'
 import { modelName } from '../views/format/model-text.js'
 import { unseenSwarm } from '../views/state/swarm-state.js'
 import { type LocalPeerFolder, peerNames, peersOfFolder } from './local-peers.js'
-import { endOfRun, withPreviousEvents } from './supervisor/previous-events.js'
+import { endOfRun, failureIn, withPreviousEvents } from './supervisor/previous-events.js'
 
 export interface ListedRun {
   readonly folder: string
@@ -73,9 +73,9 @@ async function stateOf(
     if ((await lockHolder(groupPaths(folder).lock)) !== null)
       return { state: 'waiting', reason: "this machine stays for the founder's runs" }
     const end = await endIn(folder, peers)
-    return end === null
-      ? { state: 'stopped' }
-      : { state: end.failed ? 'failed' : 'finished', reason: end.reason }
+    if (end !== null) return { state: end.failed ? 'failed' : 'finished', reason: end.reason }
+    const failure = await failureIn(folder)
+    return failure === null ? { state: 'stopped' } : { state: 'failed', reason: failure.split('\n')[0] }
   }
   // A resumed peer has the status of its previous process until it is ready.
   const ready = peers.flatMap(({ pid, status }) => (status !== null && status.pid === pid ? status : []))

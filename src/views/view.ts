@@ -13,6 +13,6 @@ export interface View {
   note(text: string, gone?: string): void
   /** For a view with plots over time: draws them again from all records, as older ones have arrived. */
   redraw?(read: () => Promise<readonly RunRecord[]>): Promise<void>
-  /** Prints anything still held back, and restores the terminal. */
-  close(): void
+  /** Prints anything still held back, and restores the terminal. @param failure why the run could not go on here */
+  close(failure?: string): void
 }

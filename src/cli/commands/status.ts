@@ -7,10 +7,10 @@ import { isTicket } from '../../protocol/wire/ticket.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { awaitStart, peersOfFolder } from '../local-peers.js'
 import { expandTicketFile, readTarget } from '../options/targets.js'
-import { type Overview, overviewOf, type ReportedStatus } from '../output/overview.js'
+import { type Overview, overviewOf, type ReportedStatus, withRounds } from '../output/overview.js'
 import { withProgress } from '../output/progress.js'
 import { statusLines } from '../output/status-lines.js'
-import { endOfRun } from '../supervisor/previous-events.js'
+import { endOfRun, stateInHistory } from '../supervisor/previous-events.js'
 
 interface StatusOptions {
   readonly json: boolean
@@ -46,7 +46,7 @@ async function overviewAt({ io }: CommandContext, place: string, key: string | u
   const now = () => new Date()
   if (!isTicket(place) && !looksLikeAddress(place)) {
     const told = await toldByFolder(place)
-    const overview = overviewOf(place, told, now())
+    const overview = withRounds(overviewOf(place, told, now()), stateInHistory(place))
     if (overview.finished !== null || overview.peers.some(({ up }) => up)) return overview
     // The peers may have written their last status before they knew that the run was over.
     return { ...overview, finished: await endOfRun(place) }

@@ -40,7 +40,7 @@ export function addTicket(program: Command, { io }: CommandContext, exit: (code:
     .addOption(
       new Option(
         '--expires <time>',
-        'how long the ticket is valid, as in 30m, 12h or 7d; never means for ever; machines that have joined stay in; example: --expires 12h',
+        'how long the ticket is valid, as in 30m, 12h or 7d; never means for ever; members allow five more minutes, as clocks differ; machines that have joined stay in; example: --expires 12h',
       )
         .argParser(parseLifetime)
         .default(parseLifetime('7d'), '7d'),

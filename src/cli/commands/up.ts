@@ -309,7 +309,7 @@ async function report(end: SwarmEnd, display: Display, folder: string, resume: s
       display.summarize(folder, [resume])
       return INTERRUPTED
     case 'failed':
-      display.close()
+      display.close(end.error)
       // `skein lab` reports the error together with the run.
       await sendToParent(failedMessage(end.error))
       throw end.error

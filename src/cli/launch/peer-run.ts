@@ -102,6 +102,7 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
       })
     return exitCode(outcome)
   } catch (error) {
+    display.close(error as Error)
     if (hasOwnFolder && peer.founder) discardUnstarted(folder)
     throw error
   } finally {

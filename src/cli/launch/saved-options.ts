@@ -32,20 +32,7 @@ const rowsThat = (mark: 'isForOneSession' | 'isPath') =>
 /** Options that only apply to one session. Tickets are secret, and an admitted peer needs none to come back. */
 const passing = new Set([
   ...rowsThat('isForOneSession'),
-  ...[
-    'out',
-    'json',
-    'follow',
-    'verbose',
-    'web',
-    'webAt',
-    'linkAt',
-    'ticket',
-    'name',
-    'from',
-    'inLab',
-    'checkpoint',
-  ],
+  ...['out', 'json', 'follow', 'verbose', 'ticket', 'name', 'from', 'inLab', 'checkpoint'],
 ])
 const paths = new Set<string>(rowsThat('isPath'))
 

@@ -7,6 +7,7 @@ import type { ClusterRow, Tuned } from '../../protocol/core/reports.js'
 import type { NamedPeer, PeerStatus, StatusPath } from '../../protocol/ports/status.js'
 import type { TimeRow } from '../../protocol/wire/time-spent.js'
 import { bottleneckText, withRows } from '../../views/state/bottleneck.js'
+import { knowsRounds, peerOf, type SwarmState } from '../../views/state/swarm-state.js'
 
 /** What is known about one peer. */
 export interface KnownPeer {
@@ -18,6 +19,9 @@ export interface KnownPeer {
   readonly up: boolean
   /** Set if its user has paused it. */
   readonly paused?: true
+  /** Its applied rounds, and its version: its own, or that of its latest round. Absent unless the run folder tells. */
+  readonly rounds?: number
+  readonly version?: number
   /** Its own status; null if it was not asked. */
   readonly own: PeerStatus | null
   /** Age of that status. */
@@ -108,7 +112,8 @@ export function overviewOf(from: string, told: readonly ReportedStatus[], now: D
     leads,
     voters: voters?.map(({ name }) => name) ?? null,
     next: next?.map(({ name }) => name) ?? null,
-    tolerance: next === null ? tolerance : jointTolerance(voters, next),
+    tolerance:
+      next === null ? ((sets && toleranceNow(sets, here)) ?? tolerance) : jointTolerance(voters, next),
     canGoOn: sets === null ? null : hasMajority(sets, here),
     ifLost: sets === null ? [] : losses(sets, here),
     version,
@@ -125,6 +130,16 @@ export function overviewOf(from: string, told: readonly ReportedStatus[], now: D
     refusals: addCounts(told.map(({ status }) => status.refusals)),
     peers,
   }
+}
+
+/** Adds what only the run's history tells about the peers. */
+export function withRounds(overview: Overview, state: SwarmState): Overview {
+  if (!knowsRounds(state)) return overview
+  const peers = overview.peers.map((peer) => {
+    const { contributions: rounds, version } = peerOf(state, peer.name)
+    return { ...peer, rounds, version: peer.own?.version ?? version ?? undefined }
+  })
+  return { ...overview, peers }
 }
 
 /**
@@ -235,6 +250,14 @@ function moreLosses({ voters, next }: Sets, left: readonly PeerId[]): string {
   const more = Math.min(...spare)
   if (more === 0) return 'it would not survive another loss'
   return more === 1 ? 'it would survive one more loss' : `it would survive ${more} more losses`
+}
+
+/** Null if all voters are online. */
+function toleranceNow(sets: Sets, here: readonly PeerId[]): string | null {
+  const absent = sets.voters.flatMap(({ id, name }) => (here.includes(id) ? [] : name))
+  if (absent.length === 0) return null
+  const offline = `${inWords(absent)} ${absent.length === 1 ? 'is' : 'are'} offline`
+  return hasMajority(sets, here) ? `${offline}; the run continues, and ${moreLosses(sets, here)}` : offline
 }
 
 const jointTolerance = (voters: readonly NamedPeer[] | null, next: readonly NamedPeer[]): string =>

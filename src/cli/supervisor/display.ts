@@ -1,11 +1,13 @@
 // Chooses how to display a run, and displays it.
 
-import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs'
+import { closeSync, existsSync, openSync, readSync, rmSync, statSync } from 'node:fs'
 import { StringDecoder } from 'node:string_decoder'
-import { peerPaths } from '../../peer/store/run-paths.js'
+import { replaceFile } from '../../peer/status/replace-file.js'
+import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import type { RunRecord } from '../../protocol/records.js'
 import type { DataLayout } from '../../protocol/swarmfile/data-layout.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { clean } from '../../views/format/format.js'
 import { afterRecord, isRepeated, withoutPeer } from '../../views/state/fold.js'
 import type { SwarmState } from '../../views/state/swarm-state.js'
@@ -47,7 +49,7 @@ export class Display {
   private constructor(
     io: Io,
     { json, withColumns }: DisplayOptions,
-    folder: string,
+    private readonly folder: string,
     view: View,
     state: SwarmState,
     /** The live page, if it is served. */
@@ -103,6 +105,7 @@ export class Display {
       if (record.version === undefined) this.#state = unseenSwarm([])
       this.note(`the run has moved on: joining stage ${record.stage}`)
     }
+    if (record.type === 'run-started') rmSync(runPaths(this.folder).failure, { force: true })
     this.#history.heard(record)
     this.#state = afterRecord(this.#state, record)
     if (record.type === 'text' && record.learned !== undefined) this.#hasConversations = true
@@ -147,13 +150,17 @@ export class Display {
     this.#silent = true
   }
 
-  /** Ends the view without a summary. */
-  close(): void {
+  /** Ends the view without a summary. @param error what ended the run here, for the page and `skein runs` */
+  close(error?: Error): void {
+    const { config } = this.#state
+    // An error may quote a private dataset.
+    const failure = config && isPrivate(config) && error ? 'its terminal says why' : error?.message
+    if (failure !== undefined && config !== null) replaceFile(runPaths(this.folder).failure, failure)
     this.#history.close()
     this.#stopFollowing()
     if (!this.#silent) this.#view.close()
     this.#silent = true
-    this.page?.close()
+    this.page?.close(failure)
   }
 
   /** Whether the run folder contains a trained model. */

@@ -12,6 +12,7 @@ import type { LocalPeer } from '../../views/web/connections.js'
 import type { PageServer } from '../../views/web/server.js'
 import type { Io } from '../io.js'
 import { peersOfFolder } from '../local-peers.js'
+import { failureIn } from './previous-events.js'
 
 interface BindAddress {
   readonly host: string
@@ -92,30 +93,53 @@ export async function openPage(
   // If other machines can connect to the peers, they can open the page too.
   const usual = link && !listen.every(isLoopbackOnly) ? { ...here, host: '0.0.0.0' } : here
   const { ask } = new Asker({ folder, warmStart, int8 })
+  const before = resume ? servedBefore(folder) : null
   const openAt = (place: BindAddress) =>
-    PageServer.open({ ...place, ask, site: linkAt ?? null, peers: () => localPeers(folder) })
-  const opened = webAt === undefined ? openAt(usual).catch(onAnyPort(openAt, usual)) : openAt(placeOf(webAt))
+    PageServer.open({
+      ...place,
+      secrets: before?.secrets,
+      ask,
+      site: linkAt ?? null,
+      peers: () => localPeers(folder),
+    })
+  const asked = webAt === undefined ? usual : placeOf(webAt)
+  const opened =
+    webAt !== undefined && asked.port !== 0
+      ? openAt(asked)
+      : openAt({ ...asked, port: before?.port ?? asked.port }).catch(onAnyPort(openAt, asked))
   const page = await opened.catch((error) => {
     // The folder was created for a run that now will not start. If it stayed, it would look like an earlier run.
     if (existsSync(folder) && readdirSync(folder).length === 0) rmdirSync(folder)
     throw error
   })
-  if (link) replaceFile(runPaths(folder).page, JSON.stringify({ links: page.linksFor('') }))
+  const { port, secrets } = page
+  replaceFile(runPaths(folder).page, JSON.stringify({ links: link ? page.linksFor('') : [], port, secrets }))
   if (resume) page.recall(await readRecords(runPaths(folder).events))
+  const failure = await failureIn(folder)
+  if (failure !== null) page.note(`the previous start failed: ${failure}`)
   io.stderr.write(`live page: ${[page.ownUrl, ...page.sharedUrls].join('\n           ')}\n`)
   return page
 }
 
-const servedSchema = z.object({ links: z.array(z.string()).min(1) })
+const servedSchema = z.object({
+  links: z.array(z.string()),
+  port: z.number().optional(),
+  secrets: z.object({ token: z.string().min(16), key: z.string().min(16) }).optional(),
+})
 
-/** Links for browsers, with the given ticket; null if the run was not started with --link. */
-export function linksOfFolder(folder: string, ticket: string): readonly string[] | null {
+/** How the page of a folder was last served. Pages that are still open, and links that were sent, depend on that. */
+function servedBefore(folder: string): z.infer<typeof servedSchema> | null {
   try {
-    const { links } = servedSchema.parse(JSON.parse(readFileSync(runPaths(folder).page, 'utf8')))
-    return links.map((link) => `${link}${ticket}`)
+    return servedSchema.parse(JSON.parse(readFileSync(runPaths(folder).page, 'utf8')))
   } catch {
     return null
   }
+}
+
+/** Links for browsers, with the given ticket; null if the run was not started with --link. */
+export function linksOfFolder(folder: string, ticket: string): readonly string[] | null {
+  const links = servedBefore(folder)?.links ?? []
+  return links.length === 0 ? null : links.map((link) => `${link}${ticket}`)
 }
 
 /** The note with the link for browsers; null if there is no such ticket, or no page. */

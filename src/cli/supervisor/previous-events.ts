@@ -1,31 +1,46 @@
 // Reads the events of earlier sessions, so that a resumed run is shown with its whole loss curve.
 
 import { createReadStream, existsSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
 import { HistoryReader } from '../../peer/history/history-reader.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import { isOfClusterSwarm } from '../../peer/upgrade/records.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { afterRecord, beforeResuming } from '../../views/state/fold.js'
-import type { SwarmState } from '../../views/state/swarm-state.js'
+import { stretchesAfter, timedTypes } from '../../views/state/run-time.js'
+import { type SwarmState, unseenSwarm } from '../../views/state/swarm-state.js'
 
 // The record types that matter across sessions. Matching them as text avoids parsing every step of a long run.
 const lastingTypes = ['applied', 'validated', 'best', 'answers', 'changed']
-const lasting = new RegExp(`"type":"(${lastingTypes.join('|')})"`)
+const lasting = new RegExp(`"type":"(${[...lastingTypes, ...timedTypes].join('|')})"`)
+
+const afterEarlier = (state: SwarmState, record: EventRecord): SwarmState =>
+  lastingTypes.includes(record.type)
+    ? afterRecord(state, record)
+    : { ...state, stretches: stretchesAfter(state.stretches, record) }
 
 /** The state after the earlier records in a run folder; `state` itself if there are none. */
 export async function withPreviousEvents(state: SwarmState, folder: string): Promise<SwarmState> {
   const { events, history } = runPaths(folder)
   if (!existsSync(events)) return state
-  let reached = state
+  const shared = [...new HistoryReader(history).batches()].flat()
+  // The events lack the starts in which another machine led.
+  let reached = { ...state, stretches: shared.reduce(stretchesAfter, state.stretches) }
   for await (const line of createInterface({ input: createReadStream(events) })) {
     const record = lasting.test(line) ? parsed(line) : null
-    if (record !== null) reached = afterRecord(reached, record)
+    if (record !== null) reached = afterEarlier(reached, record)
   }
-  for (const batch of new HistoryReader(history).batches())
-    for (const record of batch)
-      if (lastingTypes.includes(record.type)) reached = afterRecord(reached, { ...record, fromHistory: true })
+  for (const record of shared) reached = afterEarlier(reached, { ...record, fromHistory: true })
   return beforeResuming(reached)
+}
+
+/** The state of the whole run according to its history, which is much shorter than the events. */
+export function stateInHistory(folder: string): SwarmState {
+  let state = unseenSwarm()
+  for (const batch of new HistoryReader(runPaths(folder).history).batches())
+    for (const record of batch) state = afterRecord(state, { ...record, fromHistory: true })
+  return state
 }
 
 /** Why the run in a folder is finished, according to its events; null if it is not, or was resumed since. */
@@ -40,6 +55,10 @@ export async function endOfRun(folder: string): Promise<string | null> {
   }
   return end
 }
+
+/** The error that ended the latest start in a run folder; null if none did. */
+export const failureIn = (folder: string): Promise<string | null> =>
+  readFile(runPaths(folder).failure, 'utf8').catch(() => null)
 
 /** The text that the run in a folder first read, as it was named then; null if its events do not say. */
 export async function firstText(folder: string): Promise<string | null> {

@@ -58,7 +58,7 @@ export interface Measures {
   readonly interClusterBytes: number
   /** In the order of versions, starting with the initial parameters. */
   readonly curve: readonly Point[]
-  /** Share of held-out samples classified correctly at the end; null if there are no classes. */
+  /** Share of held-out samples classified correctly at the end, or of answers that match exactly; null without either. */
   readonly accuracy: number | null
   /**
    * Set if the run failed, or if its last version has no loss or a useless one. Such
@@ -116,7 +116,7 @@ export function measuresOf(records: readonly EventRecord[], end?: End): Measures
     ...bytesOf(records),
     interClusterBytes: finished.interClusterBytes,
     curve,
-    accuracy: last?.accuracy ?? null,
+    accuracy: last?.accuracy ?? (last?.exact ? last.exact.right / last.exact.of : null),
     diverged: finished.ok === false || last === undefined || isLost(curve, started.at(0)),
   }
 }

@@ -179,7 +179,7 @@ const amountColumns: readonly Column<Row>[] = [
   column('local updates', 4, (row) => cell(row.localUpdates, count)),
   column('tokens', 7, (row) => cell(row.tokens, count)),
   column('server updates', 7, (row) => cell(row.serverUpdates, count)),
-  column('steps', 3, (row) => cell(row.meanSteps, (steps) => steps.toFixed(1))),
+  column('steps/round', 3, (row) => cell(row.meanSteps, (steps) => steps.toFixed(1))),
   column('staleness', 3, ({ meanStaleness, maxStaleness }) =>
     maxStaleness === null ? '' : `${cell(meanStaleness, (mean) => mean.toFixed(2))}, at most ${maxStaleness}`,
   ),

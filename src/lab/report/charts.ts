@@ -161,7 +161,7 @@ type Coordinates = { readonly x: number; readonly y: number }
  *
  * @param number of this plot, if there are several
  */
-export function topologyChart({ clusters, peers }: Topology, number: number | null): Chart {
+export function topologyChart({ clusters, peers }: Topology): Chart {
   const line = (a: Coordinates, b: Coordinates) => ({ x: a.x, y: a.y, x2: b.x, y2: b.y })
   const lines = clusters.flatMap((cluster, at) => [
     ...clusters.slice(at + 1).map((other) => line(cluster, other)),
@@ -179,7 +179,7 @@ export function topologyChart({ clusters, peers }: Topology, number: number | nu
   const [across, up] = [along('x'), along('y')]
   const places = { x: across.place, y: up.place }
   return {
-    name: number === null ? 'topology' : `topology-${number}`,
+    name: 'topology',
     title: 'Clusters, with peers sized by their share of the local steps',
     spec: {
       width: across.size,

@@ -117,8 +117,7 @@ const dataSettings = [datasetHash, datasetTokens, 'run.data.tokenizer', 'run.dat
 function* caveatsOf(subjects: readonly Subject[], differences: readonly Difference[]): Iterable<string> {
   if (differences.some(({ key }) => dataSettings.includes(key)))
     yield 'The runs differ in their data or tokenizer, so their losses may not be comparable.'
-  for (const { name, isOwnAccount, isTrainingLoss, settings } of subjects) {
-    if (settings.resumed) yield `${name} was resumed; its seconds include any time that it was stopped.`
+  for (const { name, isOwnAccount, isTrainingLoss } of subjects) {
     if (isOwnAccount)
       yield `${name} has only the rounds and the training loss of its own machine; a replica's folder has the whole run.`
     else if (isTrainingLoss) yield `${name} has no validation set, so its loss is the training loss.`

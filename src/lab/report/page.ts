@@ -34,6 +34,7 @@ tr > :first-child { position: sticky; left: 0 } td:first-child { background: var
 .words { text-align: left } thead th { font-weight: 600; background: var(--shade) }
 .settings tr > :first-child { position: static; white-space: nowrap }
 .settings td { white-space: pre-wrap; overflow-wrap: break-word; max-width: 32rem; vertical-align: top }
+@media (max-width: 40rem) { .settings tr > * { white-space: normal !important; overflow-wrap: anywhere !important; padding: .35rem .3rem } }
 summary { margin: .5rem 0; font-size: .9rem; cursor: pointer }
 p { max-width: 60rem; font-size: .9rem; opacity: .8 }
 main { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 26rem), 1fr));

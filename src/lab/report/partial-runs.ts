@@ -74,13 +74,17 @@ function ownRounds(records: readonly EventRecord[]): readonly EventRecord[] {
 /** Final reports for peers that are still running, from their latest status. */
 function accountsSoFar(records: readonly EventRecord[]): readonly EventRecord[] {
   const latest = new Map(recordsOf(records, 'status').map((record) => [record.peer, record]))
-  for (const { peer } of recordsOf(records, 'peer-finished')) latest.delete(peer)
+  for (const { peer, time } of recordsOf(records, 'peer-finished'))
+    if (time >= (latest.get(peer)?.time ?? '')) latest.delete(peer)
   const steps = recordsOf(records, 'step-loss')
+  const accounts = recordsOf(records, 'peer-finished')
   return [...latest.values()].map(({ time, peer, bytesSent, bytesReceived }) => ({
     time,
     peer,
     type: 'peer-finished',
-    steps: steps.filter((step) => step.peer === peer).length,
+    steps:
+      steps.filter((step) => step.peer === peer).length -
+      sum(accounts.map((one) => (one.peer === peer ? one.steps : 0))),
     utilisation: 0,
     emulated: 0,
     eventLoopP99Ms: 0,

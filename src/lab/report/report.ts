@@ -119,9 +119,12 @@ function chartsOf(subjects: readonly Subject[]): readonly Chart[] {
       const whose = [panel, method, `seed ${row.seeds[0]}`].filter((part) => part !== '').join(', ')
       return [timelineChart(`timeline-${at + 1}`, whose, rounds)]
     }),
-    ...layoutsOf(isOwnAccount ? [] : subjects).map(({ topology }, at, all) =>
-      topologyChart(topology, all.length > 1 ? at + 1 : null),
-    ),
+    ...layoutsOf(isOwnAccount ? [] : subjects).map(({ topology, name }, at, all) => {
+      const chart = topologyChart(topology)
+      return all.length > 1
+        ? { ...chart, name: `topology-${at + 1}`, title: `${name}: ${chart.title}` }
+        : chart
+    }),
   ]
 }
 

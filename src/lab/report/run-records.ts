@@ -1,6 +1,7 @@
 // All records of a run folder: the events of its own peers, and the history of the whole run.
 
 import { setImmediate } from 'node:timers/promises'
+import { sum } from '../../base/statistics.js'
 import { readRecords } from '../../peer/history/event-file.js'
 import { sessionsIn } from '../../peer/history/history-files.js'
 import { HistoryReader } from '../../peer/history/history-reader.js'
@@ -8,6 +9,7 @@ import { runPaths } from '../../peer/store/run-paths.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { type RunRecord, recordsOf, timeOf } from '../../protocol/records.js'
 import { belongsInHistory } from '../../protocol/wire/history.js'
+import { noStretches, stretchesAfter } from '../../views/state/run-time.js'
 import { withoutClockSkew } from './clock-skew.js'
 
 export async function recordsOfRun(folder: string): Promise<readonly RunRecord[]> {
@@ -39,4 +41,16 @@ export function withoutLocalDetail(records: readonly EventRecord[]): readonly Ev
   return hasOthers
     ? records.filter((record) => record.type === 'run-started' || belongsInHistory(record))
     : records
+}
+
+/** Dates the records as if each start of the run had followed the one before it at once. */
+export function withoutStops(records: readonly EventRecord[]): readonly EventRecord[] {
+  const spans = records.reduce(stretchesAfter, noStretches).flatMap(({ rounds }) => (rounds ? [rounds] : []))
+  const stops = spans.slice(1).map(([endMs], at) => ({ beganMs: spans[at][1], endMs }))
+  const stoppedBy = (ms: number) =>
+    sum(stops.map(({ beganMs, endMs }) => Math.max(0, Math.min(ms, endMs) - beganMs)))
+  return records.map((one) => ({
+    ...one,
+    time: new Date(timeOf(one) - stoppedBy(timeOf(one))).toISOString(),
+  }))
 }

@@ -1,12 +1,13 @@
 // The settings of runs by their dotted keys, and those in which they differ.
 
 import { isObject } from '../../base/records.js'
-import type { EventRecord } from '../../protocol/core/reports.js'
+import type { EventRecord, Tuned } from '../../protocol/core/reports.js'
 import { recordsOf } from '../../protocol/records.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { group } from '../../protocol/swarmfile/unvalidated.js'
+import { longestChoice } from './setup.js'
 import { topologyOf } from './topology.js'
 
 /** Values by topic. A topic is absent if a folder does not say. */
@@ -30,9 +31,33 @@ export function recordedSettings(records: readonly EventRecord[]): Settings {
     [datasetTokens]: trainTokens,
     peers: peers.length,
     clusters: clusters.length,
-    run: { ...run, stop: recordsOf(records, 'stop-rule').at(-1)?.stop ?? run.stop },
+    run: {
+      ...run,
+      ...chosenIn(run, longestChoice(records)),
+      stop: recordsOf(records, 'stop-rule').at(-1)?.stop ?? run.stop,
+    },
     resumed: starts.some(({ resumed }) => resumed),
     skein: program,
+  }
+}
+
+/** The keys in whose place the recipe has chosen. Its estimates are rounded, as no two runs have quite the same. */
+function chosenIn({ inner, outer, validation }: Partial<RunConfig>, choice: Tuned | null): Settings {
+  if (choice === null) return {}
+  const { method, innerRate, localSteps, validateEvery: everyVersions, outer: step } = choice
+  const rounded = (value: number) => Number(value.toPrecision(2))
+  return {
+    localSteps,
+    validation: { ...validation, everyVersions },
+    ...(method !== 'loop' && { inner: { ...inner, method, learningRate: rounded(innerRate) } }),
+    ...(step && {
+      outer: {
+        ...outer,
+        learningRate: rounded(step.rate),
+        momentum: rounded(step.momentum),
+        bufferSize: step.bufferSize,
+      },
+    }),
   }
 }
 

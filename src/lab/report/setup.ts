@@ -4,7 +4,7 @@ import { basename } from 'node:path'
 import { builtinName } from '../../data/corpus/corpus.js'
 import { isHubReference } from '../../data/hub/reference.js'
 import { ownFile } from '../../peer/join/founding.js'
-import type { EventRecord } from '../../protocol/core/reports.js'
+import type { EventRecord, Tuned } from '../../protocol/core/reports.js'
 import { changesIn, type RecordOf, recordsOf, timeOf } from '../../protocol/records.js'
 import { checked } from '../../protocol/swarmfile/parse.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
@@ -15,6 +15,7 @@ import { type TimeSpent, timeUses } from '../../protocol/wire/time-spent.js'
 import { span } from '../../views/format/clock.js'
 import { bytes, count } from '../../views/format/format.js'
 import { modelName } from '../../views/format/model-text.js'
+import { several } from '../../views/format/numbers.js'
 import { recipeText } from '../../views/format/recipe-text.js'
 import { bottleneckText, percentagesOf, timeAfter } from '../../views/state/bottleneck.js'
 import { laterTuned } from '../../views/state/fold.js'
@@ -100,15 +101,26 @@ function wordsOfRun(
     model: `${[...names].join(', ')}: ${count(parameters)} parameters${adapter === undefined ? '' : ' in adapters'}`,
     data: isPrivate({ data })
       ? 'private, a dataset at each site'
-      : `${corpusWords(corpus)}, in ${data.shards} shards`,
+      : `${corpusWords(corpus)}, in ${several(data.shards, 'shard')}`,
     ...(recipe === undefined ? { 'local steps per round': `${localSteps}, with ${batch} each` } : { batch }),
     ends: `after ${stopWords(stop ?? {})}`,
   }
 }
 
-/** The choice that was in force for the most time, as peers come and go at both ends of a run. */
 function recipeWords(records: readonly EventRecord[], { recipe }: Partial<RunConfig>): Setup {
   if (recipe === undefined) return {}
+  const choice = longestChoice(records)
+  if (choice === null) return { recipe: 'its choices are not in these records' }
+  return {
+    recipe: `${choice.isOnly ? '' : 'for the longest time, '}${recipeText(choice)}`,
+    why: choice.reason,
+  }
+}
+
+/** What the recipe had in force for the most time, as peers come and go at both ends of a run. */
+export function longestChoice(
+  records: readonly EventRecord[],
+): (Tuned & { readonly isOnly: boolean }) | null {
   const until = timeOf(records.findLast(({ type }) => type !== 'run-started') ?? records[0])
   let latest: RecordOf<'tuned'> | null = null
   const choices: RecordOf<'tuned'>[] = []
@@ -117,14 +129,10 @@ function recipeWords(records: readonly EventRecord[], { recipe }: Partial<RunCon
     const before = choices.at(-1)
     if (before === undefined || recipeText(before) !== recipeText(latest)) choices.push(latest)
   }
-  if (choices.length === 0) return { recipe: 'its choices are not in these records' }
+  if (choices.length === 0) return null
   const ends = [...choices.slice(1).map(timeOf), until]
   const spans = choices.map((choice, at) => ends[at] - timeOf(choice))
-  const longest = choices[spans.lastIndexOf(maximum(spans))]
-  return {
-    recipe: `${choices.length > 1 ? 'for the longest time, ' : ''}${recipeText(longest)}`,
-    why: longest.reason,
-  }
+  return { ...choices[spans.lastIndexOf(maximum(spans))], isOnly: choices.length === 1 }
 }
 
 function corpusWords(corpus: string | undefined): string {

@@ -17,7 +17,7 @@ import { statOf } from '../experiments/statistics.js'
 import { type Curves, curvesOf } from './curves.js'
 import { type CompletedRecords, completeRecords, holdsNothingOut } from './partial-runs.js'
 import { roundsOf, type TrainedRound } from './rounds.js'
-import { recordsOfRun, withoutLocalDetail } from './run-records.js'
+import { recordsOfRun, withoutLocalDetail, withoutStops } from './run-records.js'
 import { emulatedSettings, recordedSettings, type Settings } from './settings.js'
 import { type Setup, setupOf, timeWords } from './setup.js'
 import { type Topology, topologyOf } from './topology.js'
@@ -62,7 +62,7 @@ export async function readSubjects(folder: string): Promise<Subjects> {
     if (subjects.length > 0) return { name, subjects }
   }
   const records = await recordsIn(folder)
-  const known = completeRecords(withoutLocalDetail(records))
+  const known = completeRecords(withoutStops(withoutLocalDetail(records)))
   if (known !== null) return { name, subjects: [subjectOfRun(known, name)] }
   throw new UserError('storage', `${folder} has nothing to report on`, hintFor(folder, records))
 }

@@ -38,17 +38,18 @@ export function topologyOf(records: readonly RunRecord[]): Topology {
     for (const name of machines) clusterOf.set(name, clusterOf.get(name) ?? cluster)
   for (const { peer, cluster } of recordsOf(records, 'run-started'))
     clusterOf.set(peer, cluster ?? clusterOf.get(peer) ?? '')
-  const accounts = new Map(recordsOf(records, 'peer-finished').map((record) => [record.peer, record]))
+  // A peer leaves one for each of its starts.
+  const accounts = Map.groupBy(recordsOf(records, 'peer-finished'), ({ peer }) => peer)
   const leaders = recordsOf(records, 'leader')
   const rounds = firstOf(appliedRounds(records), ({ assignment }) => assignment)
   // Peers on other machines leave no account here.
   const stepsOf = (peer: string) =>
-    accounts.get(peer)?.steps ?? sum(rounds.filter(({ worker }) => worker === peer).map(({ steps }) => steps))
+    sum((accounts.get(peer) ?? rounds.filter(({ worker }) => worker === peer)).map(({ steps }) => steps))
   const all = sum([...clusterOf.keys()].map(stepsOf))
   const names = [...new Set(clusterOf.values())].sort()
   const clusters = names.map((name, at) => {
     const members = [...clusterOf].filter(([, cluster]) => cluster === name).map(([peer]) => peer)
-    const local = members.reduce((sum, peer) => sum + (accounts.get(peer)?.interClusterBytes ?? 0), 0)
+    const local = sum(members.flatMap((peer) => accounts.get(peer) ?? []).map((one) => one.interClusterBytes))
     // The leader's table includes other machines, but may be some seconds old.
     const bytes = Math.max(local, table.find(({ cluster }) => cluster === name)?.interClusterBytes ?? 0)
     return { name, bytes, members, ...onRing(at, names.length, clusterRing, left) }

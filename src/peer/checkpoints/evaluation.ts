@@ -59,6 +59,9 @@ export class Evaluation {
   #lowestLoss = Number.POSITIVE_INFINITY
   /** When the next sample may be written, in terms of `now`. */
   #nextSampleMs = 0
+  /** When the samples so far will have taken no more than their share. */
+  #repaidMs = 0
+  #firstSampleMs: number | null = null
   #notBeforeMs = 0
   readonly #closed = new AbortController()
 
@@ -209,7 +212,10 @@ export class Evaluation {
       if (values !== undefined) await this.writeSample(version, values, seed)
     } finally {
       const endedMs = this.now()
-      this.#nextSampleMs = endedMs + (endedMs - beganMs) / sampleShare
+      this.#repaidMs = Math.max(this.#repaidMs, beganMs) + (endedMs - beganMs) / sampleShare
+      // The model changes most at first, so the first few samples borrow from the time of later ones.
+      this.#firstSampleMs ??= beganMs
+      this.#nextSampleMs = Math.min(this.#repaidMs, endedMs + 2 * (endedMs - this.#firstSampleMs))
     }
   }
 

@@ -242,7 +242,6 @@ export const optionTable = {
   },
   link: {
     ...flag,
-    isForOneSession: true,
     help: 'prints a link: anyone who opens it in a browser can help train, without installing anything; example: --listen 0.0.0.0 --link',
   },
 } satisfies Record<string, OptionRow>

@@ -40,6 +40,7 @@ import { offeredReplay } from '../replay/shared-replay.js'
 import { UsageMeter } from '../runtime/usage.js'
 import { type RunFigures, runFigures, type StopRules, trainerSetup, withReplaySetup } from '../setup.js'
 import { ReplicaStates } from '../state/replica-states.js'
+import { readStatus } from '../status/last-status.js'
 import { WorkerFiles } from '../store/worker-files.js'
 import type { EnteredPeer } from './enter-run.js'
 
@@ -151,7 +152,9 @@ export async function prepareTrainer(
 function withStores(peer: EnteredPeer): PeerWithStores {
   const { options, cleanups, disk, reporter, warn, core } = peer
   const { run: id, genesis, effectiveGenesis, dataset, external } = peer.entered
-  const account = new UsageMeter(() => performance.now(), loopDelay())
+  const last = readStatus(disk.paths.status)
+  const earlier = last?.run === id || genesis.handover !== undefined ? last?.sent : undefined
+  const account = new UsageMeter(() => performance.now(), loopDelay(), earlier)
   const rules = stopRules(genesis, effectiveGenesis.run.stop, options, Date.now())
   const figures = runFigures(effectiveGenesis, dataset, external?.tensors)
   const run = {

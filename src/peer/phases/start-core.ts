@@ -187,7 +187,7 @@ function startMonitor(peer: PreparedPeer, driver: Driver, deserted: (end: RunEnd
     run: entered.run,
     state: () => driver.state,
     traffic: () => mesh.traffic(),
-    timeSpent: () => peer.account.time.spent,
+    account: peer.account,
     reached: () => mesh.paths(),
     ask: (peer, brief) => mesh.status(peer, brief),
     report: reporter.report,

@@ -3,6 +3,7 @@
 import type { FinalStats } from '../../protocol/core/messages.js'
 import type { Report } from '../../protocol/core/reports.js'
 import type { Traffic } from '../../protocol/ports/mesh.js'
+import type { Sent } from '../../protocol/ports/status.js'
 import type { StepProgress } from '../../protocol/ports/trainer.js'
 import { TimeMeter } from './time-meter.js'
 
@@ -26,6 +27,8 @@ export class UsageMeter {
   constructor(
     private readonly now: () => number,
     private readonly delay: LoopDelay | null = null,
+    /** What the peer has sent in its earlier starts. */
+    readonly earlier: Sent = { bytesSent: {}, interClusterBytes: 0 },
   ) {
     this.time = new TimeMeter(now)
   }
@@ -84,9 +87,14 @@ export class UsageMeter {
       ...(spent && { timeSpent: spent }),
       utilisation: this.utilisation,
       emulated: this.emulated,
-      bytesSent: { ...traffic.sent },
-      interClusterBytes: traffic.interClusterSent,
+      ...this.sentInAll(traffic),
     }
+  }
+
+  sentInAll({ sent, interClusterSent }: CountedTraffic): Sent {
+    const { bytesSent: before, interClusterBytes } = this.earlier
+    const totals = Object.entries(sent).map(([purpose, bytes]) => [purpose, bytes + (before[purpose] ?? 0)])
+    return { bytesSent: Object.fromEntries(totals), interClusterBytes: interClusterBytes + interClusterSent }
   }
 
   report(traffic: CountedTraffic): Extract<Report, { type: 'peer-finished' }> {

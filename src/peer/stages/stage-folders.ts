@@ -51,7 +51,7 @@ export const within = (folder: string, paths: readonly string[]) =>
 /** What belongs to one stage, relative to the folder. The genesis is first: while it is missing, a change is incomplete. */
 export function filesOfStage(folder: string, peers = peersIn(folder)): readonly string[] {
   // The tokenizer, the model's code and a stream's list move with the checkpoints.
-  const { root, given, page, tokenizer, model, fileList, genesis, ...ofRun } = runPaths(folder)
+  const { root, given, page, failure, tokenizer, model, fileList, genesis, ...ofRun } = runPaths(folder)
   return within(folder, [genesis, ...Object.values(ofRun), ...peers.flatMap(stateOf)])
 }
 

@@ -5,7 +5,7 @@ import { sum } from '../../base/statistics.js'
 import { type Member, memberList } from '../../protocol/core/ledger/ledger.js'
 import type { ClusterRow } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
-import { MAX_CLUSTER_NAMES, MAX_CLUSTER_ROWS } from '../../protocol/wire/status.js'
+import { type BriefRequest, MAX_CLUSTER_NAMES, MAX_CLUSTER_ROWS } from '../../protocol/wire/status.js'
 
 export class ClusterTable {
   /** A machine counts from zero when it restarts, so `earlier` keeps what it had sent until then. */
@@ -13,11 +13,18 @@ export class ClusterTable {
   /** Who headed a team in its latest round. The ledger knows that only while the round is open. */
   readonly #heads = new Set<PeerId>()
 
-  /** Notes what a member has sent to other clusters since it started. */
-  count({ lead }: PeerState, id: PeerId, bytes: number): void {
+  /** Notes what a member has sent to other clusters. */
+  count(
+    { lead }: PeerState,
+    id: PeerId,
+    { interClusterBytes: bytes, interClusterBefore = 0 }: BriefRequest,
+  ): void {
     if (lead?.proposed.members.get(id) === undefined) return
     const { earlier, latest } = this.#sent.get(id) ?? { earlier: 0, latest: 0 }
-    this.#sent.set(id, { earlier: bytes < latest ? earlier + latest : earlier, latest: bytes })
+    this.#sent.set(id, {
+      earlier: Math.max(interClusterBefore, bytes < latest ? earlier + latest : earlier),
+      latest: bytes,
+    })
   }
 
   /** The table of clusters; null unless this peer leads. */
@@ -26,7 +33,7 @@ export class ClusterTable {
     for (const { worker, team } of lead.proposed.open.values()) this.#heads[team ? 'add' : 'delete'](worker)
     const sentBy = ({ id }: Member) => {
       const { earlier, latest } = this.#sent.get(id) ?? { earlier: 0, latest: 0 }
-      return earlier + (lead.ending.finalStats.get(id)?.interClusterBytes ?? latest)
+      return Math.max(earlier + latest, lead.ending.finalStats.get(id)?.interClusterBytes ?? 0)
     }
     const groups = groupsOf(memberList(lead.proposed.members))
     const most = Math.floor(MAX_CLUSTER_NAMES / groups.length)

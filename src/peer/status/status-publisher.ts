@@ -14,10 +14,11 @@ import type { PeerState } from '../../protocol/core/state.js'
 import type { Traffic } from '../../protocol/ports/mesh.js'
 import type { PeerPath } from '../../protocol/ports/paths.js'
 import type { BriefRequest, KnownVoters, NamedPeer, PeerStatus } from '../../protocol/ports/status.js'
-import type { TimeRow, TimeSpent } from '../../protocol/wire/time-spent.js'
+import type { TimeRow } from '../../protocol/wire/time-spent.js'
 import { isOfLanguage } from '../../training/model/config.js'
 import { Contacts } from '../join/contacts.js'
 import { realWorld } from '../real-world.js'
+import type { UsageMeter } from '../runtime/usage.js'
 import type { PeerPaths } from '../store/run-paths.js'
 import { ClusterTable } from './cluster-table.js'
 import { EndWatch } from './end-watch.js'
@@ -46,7 +47,7 @@ export interface StatusParts {
   readonly run: RunId
   readonly state: () => PeerState
   readonly traffic: () => Traffic
-  readonly timeSpent?: () => TimeSpent | undefined
+  readonly account?: UsageMeter
   /** The path to each connected peer. */
   readonly reached: () => readonly PeerPath[]
   /** Asks another peer for its status. */
@@ -96,7 +97,7 @@ export class StatusPublisher {
 
   /** The status for another peer. */
   answer(from: PeerId, brief?: BriefRequest): PeerStatus {
-    if (brief !== undefined) this.#table.count(this.watched.state(), from, brief.interClusterBytes)
+    if (brief !== undefined) this.#table.count(this.watched.state(), from, brief)
     this.#times.note(this.watched.state(), from, brief?.timeSpent)
     return this.status(brief !== undefined)
   }
@@ -130,7 +131,7 @@ export class StatusPublisher {
   }
 
   #timeRows(): TimeRow[] {
-    return this.#times.rows(this.watched.state(), this.watched.timeSpent?.())
+    return this.#times.rows(this.watched.state(), this.watched.account?.time.spent)
   }
 
   /** Reports how the machines have spent their time, as far as this peer knows. */
@@ -168,11 +169,17 @@ export class StatusPublisher {
     return answer
   }
 
+  #brief(): BriefRequest {
+    const { traffic, account } = this.watched
+    return {
+      interClusterBytes: traffic().interClusterSent,
+      interClusterBefore: account?.earlier.interClusterBytes || undefined,
+      timeSpent: account?.time.spent,
+    }
+  }
+
   async #askBriefly(peer: PeerId): Promise<PeerStatus> {
-    const answer = await this.watched.ask(peer, {
-      interClusterBytes: this.watched.traffic().interClusterSent,
-      timeSpent: this.watched.timeSpent?.(),
-    })
+    const answer = await this.watched.ask(peer, this.#brief())
     const { leader } = this.watched.state()
     this.#heardVoters = newerVoters(votersIn(answer), peer === leader ? null : this.#heardVoters)
     return answer
@@ -216,7 +223,7 @@ export class StatusPublisher {
 
   #countClusters(): void {
     const state = this.watched.state()
-    this.#table.count(state, state.setup.self.id, this.watched.traffic().interClusterSent)
+    this.#table.count(state, state.setup.self.id, this.#brief())
     this.clusters = this.#table.rows(state) ?? this.clusters
   }
 
@@ -258,7 +265,9 @@ export class StatusPublisher {
 
   #keepFiles(when: 'now' | 'soon', status = this.status()): void {
     this.#contacts.keep(contactsOf(this.watched.state()))
-    this.#file[when](JSON.stringify(status))
+    this.#file[when](
+      JSON.stringify({ ...status, sent: this.watched.account?.sentInAll(this.watched.traffic()) }),
+    )
   }
 }
 

@@ -15,8 +15,10 @@ export interface RunPaths {
   readonly given: string
   /** The secret by which the peers of `skein up` know each other. */
   readonly teamKey: string
-  /** The last address of the page for browsers that join the training. */
+  /** The last address of the live page, its secrets, and the links for browsers that join the training. */
   readonly page: string
+  /** The error that ended the latest start, if one did. */
+  readonly failure: string
   /** The results of the latest `skein eval --compare`. */
   readonly comparison: string
   /** The tokens of the corpus, if they were fetched from other members. */
@@ -113,6 +115,7 @@ export function runPaths(root: string): RunPaths {
     given: join(root, 'given.json'),
     teamKey: join(root, 'team.key'),
     page: join(root, 'page.json'),
+    failure: join(root, 'failure.txt'),
     comparison: join(root, 'comparison.json'),
     corpus: join(root, 'corpus.tokens'),
     ...streamPaths(join(root, 'checkpoints')),

@@ -36,6 +36,8 @@ export const MAX_CLUSTER_NAMES = 48
 export type BriefRequest = Parsed<typeof briefRequestSchema>
 export const briefRequestSchema = z.strictObject({
   interClusterBytes: whole,
+  /** The same in the member's earlier starts. */
+  interClusterBefore: whole.optional(),
   timeSpent: timeSpentSchema.optional(),
 })
 
@@ -122,6 +124,10 @@ const rejoinedSchema = exactly<Rejoined>()(
   z.strictObject({ since: whole, steps: whole, measured: measuredSchema.nullable() }),
 )
 
+/** Bytes by purpose, and how many of them went to other clusters. */
+export type Sent = Parsed<typeof sentSchema>
+const sentSchema = z.strictObject({ bytesSent: z.record(name, whole).readonly(), interClusterBytes: whole })
+
 /** Content of `peers/NAME/status.json`. */
 export type PeerStatus = Parsed<typeof peerStatusSchema>
 export const peerStatusSchema = z.strictObject({
@@ -190,4 +196,6 @@ export const peerStatusSchema = z.strictObject({
   byCluster: z.array(clusterRowSchema).max(MAX_CLUSTER_ROWS).readonly().optional(),
   /** How the machines have spent their time, as far as this peer knows. */
   timeSpent: timeRowsSchema.optional(),
+  /** What the peer has sent in all of its starts; only in its folder. */
+  sent: sentSchema.optional(),
 })

@@ -9,6 +9,7 @@ import { timeAfter } from './bottleneck.js'
 import { neverTrainedOf } from './held-out.js'
 import { type LossPoint, withPoint } from './loss-curve.js'
 import { changeOfPeer, isPresent, type PeerView } from './peer-view.js'
+import { stretchesAfter } from './run-time.js'
 import { peerOf, type SwarmState } from './swarm-state.js'
 import { hasVersion, withVersion } from './version-ranges.js'
 
@@ -24,6 +25,7 @@ export function afterRecord(before: SwarmState, record: RunRecord): SwarmState {
       nowMs: Math.max(before.nowMs ?? ms, ms),
     }),
     ...(fact !== null && { asOf: { ...before.asOf, [fact]: ms } }),
+    stretches: stretchesAfter(before.stretches, record),
     refusals: before.refusals + (record.type === 'refused' ? 1 : 0),
   }
   if (isRepeated(timed, record)) return timed
@@ -112,7 +114,7 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
         ...state,
         name: record.name,
         run: record.run,
-        config: record.config as RunConfig,
+        config: configAfter(state, record),
         base: record.base,
         fromVersion: record.fromVersion,
         ...(record.stage && { stage: record.stage, isValidationUnseen: record.isValidationUnseen }),
@@ -246,6 +248,12 @@ function withValidation(state: SwarmState, record: RecordOf<'validated'>): Swarm
 export const laterTuned = (known: RecordOf<'tuned'> | null, record: RecordOf<'tuned'>): RecordOf<'tuned'> =>
   known !== null && known.index >= record.index ? known : record
 
+/** A peer starts with the run's first stop rule, which another may have replaced already. */
+function configAfter({ run, config, asOf }: SwarmState, record: RecordOf<'run-started'>): RunConfig {
+  const given = record.config as RunConfig
+  return run === record.run && config !== null && 'rule' in asOf ? { ...given, stop: config.stop } : given
+}
+
 const withRule = (state: SwarmState, stop: StopConfig): SwarmState =>
   state.config === null ? state : { ...state, config: { ...state.config, stop } }
 
@@ -270,10 +278,10 @@ function withLeader(state: SwarmState, record: RecordOf<'leader'>): SwarmState {
   }
 }
 
-/** Of a peer on another machine, only the leader tells that it has ended and what it sent. */
+/** Only the leader tells what a peer has sent in all of its starts, and that one on another machine has ended. */
 function afterEnd(peer: PeerView, { sentBy }: RecordOf<'run-finished'>): PeerView {
   const sentInAll = Object.hasOwn(sentBy, peer.name) ? sentBy[peer.name] : null
-  if (peer.isHere || (sentInAll === null && !isPresent(peer))) return peer
+  if (peer.isHere || (sentInAll === null && !isPresent(peer))) return { ...peer, sentInAll }
   return {
     ...peer,
     phase: 'ended',
@@ -307,6 +315,15 @@ function withAway(state: SwarmState, name: string, change: Partial<PeerView>): S
 /** The state after a peer's process has ended without reporting it. */
 export const withoutPeer = (state: SwarmState, name: string): SwarmState =>
   withAway(state, name, { phase: 'gone', lastSpeed: null })
+
+/** The state once no more records arrive. A local peer that has not ended is gone, and nothing is known of the others. */
+export const afterClosing = (state: SwarmState): SwarmState =>
+  state.peers
+    .filter((peer) => isPresent(peer) && peer.phase !== 'ended')
+    .reduce((after, { name, isHere }) => withAway(after, name, { phase: isHere ? 'gone' : 'unknown' }), {
+      ...state,
+      leader: null as string | null,
+    })
 
 /** The state from earlier sessions that a resumed run keeps: curves and counts, but not times. */
 export function beforeResuming(state: SwarmState): SwarmState {

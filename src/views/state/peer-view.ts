@@ -45,7 +45,7 @@ export interface PeerView {
   readonly batches: number
   readonly bytesSent: BytesByPurpose
   readonly bytesReceived: BytesByPurpose
-  /** The bytes that a peer on another machine sent, once the run has finished. */
+  /** The bytes that it sent in all of its starts, once the run has finished. */
   readonly sentInAll: number | null
   /** Whether it has joined again after it had trained. If it restarted, so did its own counters. */
   readonly hasReturned: boolean
@@ -171,6 +171,8 @@ const measured = (speed: number | null, isGone = false): Partial<PeerView> =>
 
 /** Whether a peer is known to have left the run. */
 export const isAway = ({ phase }: PeerView): boolean => ['left', 'killed', 'gone'].includes(phase)
+
+export const hasStopped = (peer: PeerView): boolean => isAway(peer) || peer.phase === 'ended'
 
 export const isPresent = (peer: PeerView): boolean =>
   !isAway(peer) && !['unseen', 'absent'].includes(peer.phase)

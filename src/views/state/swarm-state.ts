@@ -10,6 +10,7 @@ import { type Answers, noAnswers } from './answers.js'
 import type { NeverTrained } from './held-out.js'
 import type { LossPoint } from './loss-curve.js'
 import { type PeerView, unseenPeer } from './peer-view.js'
+import { noStretches, type Stretch } from './run-time.js'
 import type { VersionRanges } from './version-ranges.js'
 
 /** Instants in ms since 1970. */
@@ -42,6 +43,7 @@ export interface SwarmState {
   readonly resumed: boolean
   readonly startedMs: number | null
   readonly nowMs: number | null
+  readonly stretches: readonly Stretch[]
   /** In the order in which they appeared. */
   readonly peers: readonly PeerView[]
   readonly byCluster: readonly ClusterRow[]
@@ -108,6 +110,7 @@ export function unseenSwarm(
     resumed: false,
     startedMs: null,
     nowMs: null,
+    stretches: noStretches,
     peers: peers.map(({ name, cluster }) => ({ ...unseenPeer(name), cluster })),
     byCluster: [],
     timeSpent: [],

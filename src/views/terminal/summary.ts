@@ -22,6 +22,7 @@ import { type Compared, compared, driftExample } from '../state/answers.js'
 import { bottleneckText } from '../state/bottleneck.js'
 import { isUnvalidated } from '../state/held-out.js'
 import { activityOf, type PeerView, totalBytes } from '../state/peer-view.js'
+import { runMs } from '../state/run-time.js'
 import { spikeIn, spikeText } from '../state/spike.js'
 import type { SwarmState } from '../state/swarm-state.js'
 import { knowsRounds, lossesFrom } from '../state/swarm-state.js'
@@ -73,7 +74,7 @@ export function summaryLines(ofRun: SwarmState, options: SummaryOptions): string
   const [header, ...peers] = tableLines(summaryPeers(state), columnsOfPeers, columns)
   const restarted =
     state.resumed || state.peers.some((peer) => peer.hasReturned)
-      ? ["time shares and bytes count from each peer's last start"]
+      ? [`time shares${state.finished === null ? ' and bytes' : ''} count from each peer's last start`]
       : []
   const split =
     knowsRounds(state) && state.peers.some(({ steps, batches }) => batches < steps)
@@ -178,7 +179,13 @@ const noGain = [
 
 function runFacts(state: SwarmState): string[][] {
   const end = state.finished
-  const seconds = end?.seconds ?? ((state.nowMs ?? 0) - (state.startedMs ?? 0)) / 1000
+  const time = duration(
+    knowsRounds(state)
+      ? runMs(state.stretches)
+      : end === null
+        ? (state.nowMs ?? 0) - (state.startedMs ?? 0)
+        : end.seconds * 1000,
+  )
   const applied = total(state, (peer) => peer.contributions)
   const mean =
     end?.meanStaleness ??
@@ -196,15 +203,13 @@ function runFacts(state: SwarmState): string[][] {
     // This is a worker's view: only the leader knows what became of its contributions.
     const known = state.peers.some(({ account }) => account !== null)
     const own = total(state, ({ account }) => account?.steps ?? 0)
-    return known
-      ? [['local steps', `${own} in ${duration(seconds * 1000)}`]]
-      : [['time', duration(seconds * 1000)]]
+    return known ? [['local steps', `${own} in ${time}`]] : [['time', time]]
   }
-  const isLate = end === null && state.wasLedElsewhere
+  const isLate = end === null && state.wasLedElsewhere && !knowsRounds(state)
   return [
     [
       'versions',
-      `${end?.versions ?? state.version}${isLate ? ', after' : ' in'} ${duration(seconds * 1000)}${isLate ? ' on this machine' : ''}`,
+      `${end?.versions ?? state.version}${isLate ? ', after' : ' in'} ${time}${isLate ? ' on this machine' : ''}`,
     ],
     ['local steps', `${steps}${tokens}${epochs}`],
     ...(mean === null ? [] : [['staleness', `mean ${mean.toFixed(2)}, largest ${most}`]]),

@@ -3,6 +3,7 @@
 import { type RecordOf, type RunRecord, trainingLossOf } from '../../protocol/records.js'
 import { afterRecord, isRepeated, withoutPeer } from '../state/fold.js'
 import { type LossPoint, thinned } from '../state/loss-curve.js'
+import { ownStretchesAfter, runMs, stretchesAfter } from '../state/run-time.js'
 import { knowsRounds } from '../state/swarm-state.js'
 import { noteCurves } from './curves.js'
 import type { Digest, History } from './history.js'
@@ -15,7 +16,7 @@ import { noteRound, stopRounds } from './rounds.js'
 export function applyRecord(history: History, record: PageRecord): void {
   // Versions start again from 0, and would pass for repetitions.
   if (record.type === 'stage' && record.version === undefined) Object.assign(history, emptyHistory())
-  const ms = runningMs(history, record)
+  const ms = timeOnPage(history, record)
   if (record.type === 'note') {
     if (record.gone !== null) {
       history.state = withoutPeer(history.state, record.gone)
@@ -35,19 +36,16 @@ export function applyRecord(history: History, record: PageRecord): void {
   noteOfRun(history, record, ms)
 }
 
-/** Running peers report every second, so after this much silence the run was stopped. */
-const pauseMs = 60_000
-
-function runningMs(history: History, record: PageRecord): number {
+function timeOnPage(history: History, record: PageRecord): number {
   const atMs = Date.parse(record.time)
-  // The history is silent during a round. After a pause, it goes on with a new leader.
-  const mayResume = !('fromHistory' in record) || record.type === 'leader'
-  const { beganMs, latestMs } = history.clock ?? { beganMs: atMs, latestMs: atMs }
-  const pause = mayResume && atMs - latestMs > pauseMs ? atMs - latestMs : 0
-  history.clock = { beganMs: beganMs + pause, latestMs: Math.max(latestMs, atMs) }
-  const ms = atMs - history.clock.beganMs
-  history.nowMs = Math.max(history.nowMs, ms)
-  return ms
+  let { stretches } = history.state
+  if (record.type !== 'note') {
+    stretches = stretchesAfter(stretches, record)
+    history.ownStretches = ownStretchesAfter(history.ownStretches, record)
+  }
+  const known = runMs(stretches, Infinity) > 0 ? stretches : history.ownStretches
+  history.nowMs = Math.max(runMs(known), runMs(known, Math.max(atMs, history.state.nowMs ?? 0)))
+  return runMs(known, atMs)
 }
 
 const maxPoints = 2_000
@@ -84,7 +82,7 @@ function noteOfRun(history: History, record: RunRecord, ms: number): void {
       }
       return
     case 'listening':
-      history.invitation ??= record.link ?? null
+      if (record.link !== undefined) history.links[record.peer] = record.link
       return
     case 'applied':
       return plot('training', { ...record, loss: trainingLossOf(record) })

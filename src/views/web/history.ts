@@ -2,6 +2,7 @@
 // The server keeps one copy, to send to new browsers, and each browser continues its own.
 
 import type { LossPoint } from '../state/loss-curve.js'
+import { noStretches, type Stretch } from '../state/run-time.js'
 import { type SwarmState, unseenSwarm } from '../state/swarm-state.js'
 
 /** A loss, with its time and the local steps of all workers up to then. */
@@ -42,6 +43,8 @@ export interface Line {
   readonly text: string
   /** Whether to highlight it as a problem. */
   readonly isProblem?: boolean
+  /** The peer whose return to the run ends the problem. */
+  readonly until?: string
 }
 
 export interface Digest {
@@ -50,12 +53,14 @@ export interface Digest {
   readonly peers: Readonly<Record<string, readonly string[]>>
 }
 
-/** Times are in ms of running time: pauses before a resume do not count. Lists have the newest entry last. */
+/** Times are those of `runMs`. Lists have the newest entry last. */
 export interface History {
   state: SwarmState
-  /** Ticket for browsers, if the user asked for one. */
-  invitation: string | null
-  clock: { readonly beganMs: number; readonly latestMs: number } | null
+  /** Tickets for browsers by the peers that have issued them, if the user asked for any. */
+  readonly links: Record<string, string>
+  /** When the run was resumed here, in ms since 1970; 0 if it was not. */
+  resumedMs: number
+  ownStretches: readonly Stretch[]
   nowMs: number
   /** Names of peers by id. */
   readonly names: Record<string, string>
@@ -79,8 +84,9 @@ export const nameOf = ({ names }: Pick<History, 'names'>, id: string): string =>
 
 export const emptyHistory = (): History => ({
   state: unseenSwarm(),
-  invitation: null,
-  clock: null,
+  links: {},
+  resumedMs: 0,
+  ownStretches: noStretches,
   nowMs: 0,
   names: {},
   plots: { training: [], validation: [] },

@@ -1,5 +1,6 @@
 // Turns records into the text lines of the live page: leaders, ledger and events.
 
+import { stoppedByUser } from '../../protocol/core/reasons.js'
 import { type FaultKind, localStepsIn } from '../../protocol/records.js'
 import { lossChange, rejoinedText } from '../format/apart-text.js'
 import { workersText } from '../format/clusters-text.js'
@@ -12,15 +13,17 @@ export function addLines(history: History, record: PageRecord, ms: number): void
   const event = (text: string): void => {
     history.events = withLine(history.events, line(text))
   }
-  const problem = (text: string): void => {
-    history.events = withLine(history.events, { ...line(text), isProblem: true })
+  const problem = (text: string, until?: string): void => {
+    // Of what went wrong before a resume, only a peer that is still gone matters.
+    const isProblem = until !== undefined || Date.parse(record.time) >= history.resumedMs
+    history.events = withLine(history.events, { ...line(text), isProblem, ...(until && { until }) })
   }
   const entry = (text: string): void => {
     history.ledger = withLine(history.ledger, line(text))
   }
   switch (record.type) {
     case 'note':
-      return record.gone === null ? event(record.text) : problem(record.text)
+      return record.gone === null ? event(record.text) : problem(record.text, record.gone)
     case 'leader':
       history.leaders = withLine(history.leaders, {
         ms,
@@ -51,10 +54,13 @@ export function addLines(history: History, record: PageRecord, ms: number): void
       return entry(`round of ${record.worker} expired: ${record.reason}`)
     case 'joined': {
       const { name, cluster, replica } = record
+      resolve(history, name)
       return event(`${name} joined ${cluster}${replica ? ' and holds the outer state' : ''}`)
     }
-    case 'left':
-      return problem(`${record.name} left: ${record.reason}`)
+    case 'left': {
+      const text = `${record.name} left: ${record.reason}`
+      return record.reason.includes(stoppedByUser) ? event(text) : problem(text, record.name)
+    }
     case 'fault':
       return problem(
         `${record.peers.join(', ')} ${faultLabels[record.what]} for ${record.forSeconds.toFixed(1)} s, on purpose`,
@@ -67,10 +73,24 @@ export function addLines(history: History, record: PageRecord, ms: number): void
       const from = record.from === null ? '' : ` from ${record.from}`
       return event(`${record.peer} refused ${record.what}${from}: ${record.reason}`)
     }
-    case 'warning':
+    case 'warning': {
+      const text = `${record.peer}: ${record.message}`
       // Notices of a long wait would stay among the warnings after it has ended.
-      return (record.isNote || record.isWait ? event : problem)(`${record.peer}: ${record.message}`)
+      if (record.isNote || record.isWait) return event(text)
+      return problem(text, seeksLeader.test(record.message) ? record.peer : undefined)
+    }
+    case 'step-loss':
+      return record.step === 1 ? resolve(history, record.peer) : undefined
   }
+}
+
+const seeksLeader = /^(Still looking|No sign of life)/
+
+/** Keeps the problems that the return of a peer has ended as ordinary events. */
+function resolve(history: History, peer: string): void {
+  history.events = history.events.map((line) =>
+    line.until === peer ? { ms: line.ms, text: line.text } : line,
+  )
 }
 
 const faultLabels: Record<FaultKind, string> = {

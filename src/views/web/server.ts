@@ -27,10 +27,17 @@ import { OwnerRoutes } from './owner-routes.js'
 import type { PageRecord, ProgressUpdate } from './records.js'
 import { TabFiles } from './tab-files.js'
 
+/** The token lets other machines watch. The key is that of the user who started the run. */
+export type PageSecrets = Readonly<Record<'token' | 'key', string>>
+
+const newSecret = (): string => randomBytes(16).toString('base64url')
+
 export interface PageOptions {
   readonly host: string
   /** 0 for any free port. */
   readonly port: number
+  /** Those of an earlier start, so that a page that is still open goes on working. New ones by default. */
+  readonly secrets?: PageSecrets
   /** The peers on this machine. */
   readonly peers: () => Promise<readonly LocalPeer[]>
   readonly ask: AskModel
@@ -47,6 +54,7 @@ const standingsEveryMs = 1_000
 
 /** Accepts browsers once `open` has resolved. */
 export class PageServer implements View {
+  readonly secrets: PageSecrets
   readonly #history = emptyHistory()
   readonly #listeners = new Listeners(() => this.#history)
   readonly #metrics: Metrics = metricsOf(() => this.#history.state)
@@ -64,8 +72,9 @@ export class PageServer implements View {
     private readonly options: PageOptions,
     private readonly file: PageFile,
   ) {
-    this.#token = isLoopback(options.host) ? null : randomBytes(16).toString('base64url')
-    this.#owner = new OwnerRoutes(options.ask)
+    this.secrets = options.secrets ?? { token: newSecret(), key: newSecret() }
+    this.#token = isLoopback(options.host) ? null : this.secrets.token
+    this.#owner = new OwnerRoutes(options.ask, this.secrets.key, () => this.#history.state)
     // A request that is malformed or cut short must not end the run.
     this.#server = createServer(
       (request, response) => void this.#answer(request, response).catch(() => response.destroy()),
@@ -89,6 +98,10 @@ export class PageServer implements View {
       throw listenError(options, error as NodeJS.ErrnoException)
     }
     return page
+  }
+
+  get port(): number {
+    return (this.#server.address() as AddressInfo).port
   }
 
   /** Addresses of the page. The first is for browsers on this machine, if they can connect. */
@@ -116,12 +129,16 @@ export class PageServer implements View {
 
   /** Adds the records of earlier sessions. */
   recall(records: readonly RunRecord[]): void {
+    this.#history.resumedMs = Date.now()
     for (const record of records) applyRecord(this.#history, record)
     this.#history.state = beforeResuming(this.#history.state)
   }
 
   async redraw(read: () => Promise<readonly RunRecord[]>): Promise<void> {
-    const [meanwhile, fresh]: [PageRecord[], History] = [[], emptyHistory()]
+    const [meanwhile, fresh]: [PageRecord[], History] = [
+      [],
+      { ...emptyHistory(), resumedMs: this.#history.resumedMs },
+    ]
     this.#meanwhile = meanwhile
     const records = [...(await read()), ...this.#notes].sort(
       (a, b) => Date.parse(a.time) - Date.parse(b.time),
@@ -133,8 +150,8 @@ export class PageServer implements View {
     }
     for (const record of meanwhile) applyRecord(fresh, record)
     this.#meanwhile = null
-    const { state, invitation } = this.#history
-    Object.assign(this.#history, fresh, { state, invitation })
+    const { state, links } = this.#history
+    Object.assign(this.#history, fresh, { state: { ...state, stretches: fresh.state.stretches }, links })
     this.#listeners.resend()
   }
 
@@ -150,18 +167,17 @@ export class PageServer implements View {
     this.#take({ type: 'note', time: new Date().toISOString(), text, gone })
   }
 
-  close(): void {
+  close(failure?: string): void {
     clearInterval(this.#timer)
-    this.#listeners.tell('closed', null)
+    this.#listeners.tell('closed', failure ?? null)
     this.#listeners.close()
     this.#server.close()
     this.#server.closeIdleConnections()
   }
 
   #origins(): readonly string[] {
-    const { port } = this.#server.address() as AddressInfo
     const interfaces = Object.values(networkInterfaces()).flatMap((all) => all ?? [])
-    return hostsOf(this.options.host, interfaces).map((host) => `http://${host}:${port}`)
+    return hostsOf(this.options.host, interfaces).map((host) => `http://${host}:${this.port}`)
   }
 
   #take(record: PageRecord): void {

@@ -6,9 +6,10 @@ import { join } from 'node:path'
 import { comparisonLines } from '../../../src/cli/output/comparison-lines.js'
 import { readComparison } from '../../../src/lab/report/comparison.js'
 import { csvOf, writeEvents } from '../../../src/lab/report/curve-files.js'
-import { differencesOf } from '../../../src/lab/report/settings.js'
+import { differencesOf, recordedSettings } from '../../../src/lab/report/settings.js'
 import { Workplace } from '../../cli/processes.js'
 import { textOf } from '../../e2e/docs/pages.js'
+import { at, choice, runRecords } from '../../views/records.js'
 import { writeRun } from './folders.js'
 
 describe('A comparison', () => {
@@ -33,6 +34,18 @@ describe('A comparison', () => {
       /Left out: .*begun has nothing to report on.\nThe runs differ in their data or tokenizer/,
     )
     assert.match(text, /differ +a +b\nrun.data.tokenizer +byte +gpt2\nrun.seed +1 +2\n$/)
+  })
+
+  it('has the momentum that the recipe chose, and not the default that it replaced', () => {
+    const [started] = runRecords(0)
+    const settingsWith = (momentum: number) =>
+      recordedSettings([
+        started,
+        at(1, 'anser', { type: 'tuned', index: 1, ...choice, outer: { rate: 1, momentum, bufferSize: 3 } }),
+      ])
+    assert.deepEqual(differencesOf([0.3712, 0.5].map(settingsWith)), [
+      { key: 'run.outer.momentum', values: ['0.37', '0.5'] },
+    ])
   })
 
   it('tells apart folders with the same name, and takes a repeated one once', async () => {

@@ -67,6 +67,7 @@ describe('Samples during training', () => {
     }
     const share = (written.length * sampleMs) / nowMs
     assert.ok(share > 0.03 && share <= 0.04 + sampleMs / nowMs, String(share))
+    assert.ok(written[2] < 25, `the first ones come sooner: ${written}`)
   })
 
   it('answer the first held-out question if the model learns answers, up to its eos', async () => {

@@ -11,9 +11,9 @@ import { join, leading, other, third } from '../../protocol/core/driven.js'
 describe('The table of clusters', () => {
   it('keeps what a machine sent before it restarted or left, and ignores strangers', () => {
     const [driven, table] = [leading(), new ClusterTable()]
-    table.count(driven.state, third, 999)
+    table.count(driven.state, third, { interClusterBytes: 999 })
     for (const peer of [other, third]) join(driven, peer, { cluster: 'attic' })
-    for (const bytes of [100, 300, 20]) table.count(driven.state, other, bytes)
+    for (const bytes of [100, 300, 20]) table.count(driven.state, other, { interClusterBytes: bytes })
     driven.from(other, { type: 'leave', reason: 'bye' })
     assert.deepEqual(table.rows(driven.state)?.[0], {
       cluster: 'attic',

@@ -237,7 +237,7 @@ describe('The summary', () => {
     assert.match(text, /^trio finished: 12 versions applied$/m)
     assert.match(text, /validation loss +5\.500 -> 2\.500 nats per token/)
     assert.match(text, /perplexity +244\.7 -> 12\.18/)
-    assert.match(text, /versions +12 in 1:23/)
+    assert.match(text, /versions +12 in 0:17/)
     assert.match(text, /local steps +120, 61\.4k tokens/)
     assert.match(text, /staleness +mean 1\.00, largest 2/)
     assert.match(text, /bytes sent +6\.00 MB \(control 3\.00 kB, gossip 6\.00 MB\)/)

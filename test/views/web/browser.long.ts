@@ -158,7 +158,7 @@ describe('The live page in a browser', () => {
     await page.getByRole('slider').fill('0.5')
     await region('Loss').getByText('training 4.490').waitFor()
     const [file] = await Promise.all([page.waitForEvent('download'), page.getByText('Download CSV').click()])
-    assert.match(await text(await file.createReadStream()), /^training loss,run,6,15,60,4.4$/m)
+    assert.match(await text(await file.createReadStream()), /^training loss,run,6,11,60,4.4$/m)
   })
 
   for (const width of [390, 1_400])

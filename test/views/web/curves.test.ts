@@ -29,7 +29,7 @@ describe('The curves of the live page', () => {
   it("put an accuracy at its version's validation, however late it comes", () => {
     const late = at(30, 'anser', { type: 'answers', version: 0, answers: [], exact: { right: 1, of: 4 } })
     assert.deepEqual(curvesAfter(...runRecords(6), late).at(-1)?.points, [
-      { ms: 3_000, steps: 0, version: 0, value: 0.25, exact: { right: 1, of: 4 } },
+      { ms: 0, steps: 0, version: 0, value: 0.25, exact: { right: 1, of: 4 } },
     ])
   })
 

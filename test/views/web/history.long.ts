@@ -8,7 +8,7 @@ import { peerOf } from '../../../src/views/state/swarm-state.js'
 import { applyRecord } from '../../../src/views/web/apply-record.js'
 import { emptyHistory, type History } from '../../../src/views/web/history.js'
 import type { PageRecord } from '../../../src/views/web/records.js'
-import { applied, at, endRecords, runRecords, stepLoss, timeAt, validated } from '../records.js'
+import { applied, at, endRecords, joined, runRecords, stepLoss, timeAt, validated } from '../records.js'
 
 function historyOf(...records: readonly PageRecord[]): History {
   const history = emptyHistory()
@@ -94,7 +94,7 @@ describe('The history of a run', () => {
     assert.deepEqual([phase, speed], ['gone', null])
     assert.equal(history.state.leader, 'anser')
     // Its last round ends there, without a result.
-    assert.equal(history.rounds.at(-1)?.endedMs, 20_000)
+    assert.equal(history.rounds.at(-1)?.endedMs, 16_000)
     assert.deepEqual(history.events.at(-1)?.text, 'peer branta was killed')
   })
 
@@ -111,12 +111,48 @@ describe('The history of a run', () => {
   it('does not count the time between a stop and a resume', () => {
     const history = historyOf(applied(1, 1, 'anser'), applied(5, 2, 'anser'))
     history.state = beforeResuming(history.state)
+    const reason = 'there was no leader'
+    applyRecord(
+      history,
+      at(86_399, 'anser', { type: 'leader', term: 2, leader: 'anser', id: peerId('id-anser'), reason }),
+    )
     applyRecord(history, applied(86_400, 3, 'anser'))
     applyRecord(history, applied(86_410, 4, 'anser'))
     assert.deepEqual(
       history.plots.training.map(({ ms }) => ms),
       [0, 4_000, 4_000, 14_000],
     )
+  })
+
+  it('keeps as warnings only what still matters', () => {
+    const left = (second: number, name: string, reason: string) =>
+      at(second, name, { type: 'left', name, id: peerId(`id-${name}`), cluster: 'north', reason })
+    const warning = (second: number, message: string) => at(second, 'anser', { type: 'warning', message })
+    const history = { ...emptyHistory(), resumedMs: Date.parse(timeAt(10)) }
+    for (const record of [
+      warning(1, 'The disk is nearly full.'),
+      left(2, 'branta', 'it fell silent'),
+      left(3, 'olor', 'it fell silent'),
+      warning(11, 'Still looking for the leader of the run.'),
+      stepLoss(12, 'anser', 1),
+      joined(13, 'olor'),
+      left(14, 'cygnus', 'stopped by its user'),
+      warning(15, 'The loss is rising.'),
+    ])
+      applyRecord(history, record)
+    assert.deepEqual(
+      history.events.flatMap(({ text, isProblem }) => (isProblem ? text : [])),
+      ['branta left: it fell silent', 'anser: The loss is rising.'],
+    )
+  })
+
+  it('keeps the stop rule of an extension when another peer starts', () => {
+    const [started] = runRecords(0)
+    const { state } = historyOf(started, at(1, 'anser', { type: 'stop-rule', stop: { versions: 99 } }), {
+      ...started,
+      peer: 'branta',
+    })
+    assert.deepEqual(state.config?.stop, { versions: 99 })
   })
 
   it('replaces ids of peers by their names', () => {

@@ -10,31 +10,34 @@ const columns = [
   ['sent to others', 'names', 'all bytes that its machines have sent to other clusters'],
 ] as const
 
-export const ClusterRows = ({ rows }: { readonly rows: readonly ClusterRow[] }) => (
-  <Scroll label="clusters">
-    <table>
-      <thead>
-        <tr>
-          <th scope="col">cluster</th>
-          {columns.map(([title, look, hint]) => (
-            <th key={title} scope="col" class={look} title={hint}>
-              {title}
-            </th>
-          ))}
-        </tr>
-      </thead>
-      <tbody>
-        {rows.map((row) => (
-          <tr key={row.cluster} class={row.size === 0 ? 'gone' : ''}>
-            <th scope="row">{row.cluster}</th>
-            {columns.map(([title, look]) => (
-              <td key={title} class={look}>
-                {clusterColumns[title](row)}
-              </td>
+export const ClusterRows = ({ rows }: { readonly rows: readonly ClusterRow[] }) => {
+  const shown = columns.filter(([title]) => rows.some((row) => clusterColumns[title](row) !== ''))
+  return (
+    <Scroll label="clusters">
+      <table>
+        <thead>
+          <tr>
+            <th scope="col">cluster</th>
+            {shown.map(([title, look, hint]) => (
+              <th key={title} scope="col" class={look} title={hint}>
+                {title}
+              </th>
             ))}
           </tr>
-        ))}
-      </tbody>
-    </table>
-  </Scroll>
-)
+        </thead>
+        <tbody>
+          {rows.map((row) => (
+            <tr key={row.cluster} class={row.size === 0 ? 'gone' : ''}>
+              <th scope="row">{row.cluster}</th>
+              {shown.map(([title, look]) => (
+                <td key={title} class={look}>
+                  {clusterColumns[title](row)}
+                </td>
+              ))}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </Scroll>
+  )
+}

@@ -4,6 +4,9 @@ import { sum } from '../../../base/statistics.js'
 import { dayAndTime, span } from '../../format/clock.js'
 import { modelFacts } from '../../format/model-text.js'
 import { count, intervalText, loss, percent, progressText, quality, several } from '../../format/numbers.js'
+import { hasStopped, type PeerView } from '../../state/peer-view.js'
+import { runMs } from '../../state/run-time.js'
+import { peerOf } from '../../state/swarm-state.js'
 import type { History } from '../history.js'
 import type { ProgressUpdate } from '../records.js'
 import { Facts } from './facts.js'
@@ -14,17 +17,19 @@ const linkLabels: Record<Feed['link'], string> = {
   live: 'live',
   lost: 'connection lost, trying again',
   stopped: 'stopped; this page continues when the run does',
+  failed: 'failed; this page continues when the run is resumed',
   ended: 'the run has ended',
 }
 
 type Fact = readonly [label: string, value: string]
 
-export function Head({ history, progress, link }: Feed) {
-  const { state, invitation, nowMs } = history
-  const { name, run, config, base, parameters, version, steps, finished } = state
+export function Head({ history, progress, link, failure }: Feed) {
+  const { state, links, nowMs } = history
+  const { name, run, config, base, parameters, version, steps, finished, leader } = state
+  const invitation = Object.entries(links).find(([peer]) => !hasStopped(peerOf(state, peer)))?.[1]
   const { rule } = progress
   const share = finished?.ok === true ? 1 : (rule?.share ?? null)
-  const speed = sum(state.peers.map((peer) => (peer.phase === 'ended' ? 0 : (peer.speed ?? 0))))
+  const speed = sum(state.peers.map((peer) => (trains(peer, leader) ? (peer.speed ?? 0) : 0)))
   const isRunning = finished === null && link === 'live'
   const facts: readonly Fact[] = [
     ...(isRunning ? timeFacts(progress) : []),
@@ -34,7 +39,8 @@ export function Head({ history, progress, link }: Feed) {
     ...(isRunning && speed > 0 && state.peers.some(({ contributions }) => contributions > 0)
       ? [['steps/s, all peers', speed.toFixed(speed < 10 ? 1 : 0)] as const]
       : []),
-    ['elapsed', span(nowMs)],
+    ['elapsed', span((isRunning ? 0 : runMs(state.stretches)) || nowMs)],
+    ...(isRunning ? [['leader', leader ?? 'none'] as const] : []),
   ]
   const [model, ...how] = config === null ? [] : modelFacts(config, base)
   const data = dataText(history)
@@ -52,17 +58,21 @@ export function Head({ history, progress, link }: Feed) {
         </p>
       )}
       {share !== null && <progress value={share} aria-label="progress of the run" />}
-      <p class={finished?.ok === false ? 'bad' : ''}>
-        {finished?.reason ?? (rule === null ? '' : progressText(rule))}
+      <p class={finished?.ok === false || failure !== null ? 'bad' : ''}>
+        {failure ?? finished?.reason ?? (rule === null ? '' : progressText(rule))}
       </p>
       <Facts all={facts} />
-      {link === 'live' && invitation !== null && (
+      {link === 'live' && invitation !== undefined && (
         // Relative, so that it also works if the page was opened from another machine.
         <a href={`join/#${invitation}`}>Train in this browser too</a>
       )}
     </header>
   )
 }
+
+/** A peer keeps its last speed while it rests, or waits for a leader. */
+const trains = ({ phase }: PeerView, leader: string | null): boolean =>
+  phase === 'apart' || (leader !== null && phase !== 'paused' && phase !== 'ended')
 
 function dataText({ state: { config, homes }, dataset: { source, conversations, tokens } }: History): string {
   if (config?.data.at === 'home') {

@@ -136,9 +136,9 @@ const phaseLabels: Readonly<Record<string, string>> = {
   unseen: 'not heard yet',
 }
 
-export function doing(peer: PeerView, { clock, rounds }: History): string {
+export function doing(peer: PeerView, { state, rounds }: History): string {
   const { phase, preparing, assigned, step, apart } = peer
-  const silent = silentMs(peer, clock?.latestMs ?? 0)
+  const silent = silentMs(peer, state.nowMs ?? 0)
   if (silent !== null) return `silent for ${duration(silent)}`
   if (preparing !== null) return `${preparation(preparing.doing)}, ${percent(preparing.share)}`
   if (phase === 'training' && assigned && peer.isHere) return `training, step ${step}`

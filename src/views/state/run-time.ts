@@ -1,0 +1,70 @@
+// How long a run has trained: from the first round of each of its starts to the last, without the stops between them.
+
+import { sum } from '../../base/statistics.js'
+import { startReasons } from '../../protocol/core/reasons.js'
+import type { RunRecord } from '../../protocol/records.js'
+
+/** One start of a run. Its instants are in ms since 1970. */
+export interface Stretch {
+  readonly startMs: number
+  /** When its first round was assigned, and its last one assigned or applied; null without any. */
+  readonly rounds: readonly [firstMs: number, lastMs: number] | null
+  /** False if training may have stopped after that last round. */
+  readonly goesOn: boolean
+}
+
+const stretchFrom = (startMs: number): Stretch => ({ startMs, rounds: null, goesOn: false })
+
+export const noStretches: readonly Stretch[] = [stretchFrom(0)]
+
+/** The types of the records from which the time of earlier starts follows. */
+export const timedTypes: readonly string[] = ['leader', 'assigned', 'applied']
+
+function trainingAt({ startMs, rounds }: Stretch, ms: number): Stretch {
+  const [firstMs, lastMs] = rounds ?? [ms, ms]
+  return { startMs, rounds: [Math.min(firstMs, ms), Math.max(lastMs, ms)], goesOn: true }
+}
+
+/** The starts of this machine, for a worker in a crowd, which knows only its own steps. */
+export function ownStretchesAfter(all: readonly Stretch[], { type, time }: RunRecord): readonly Stretch[] {
+  const own = all[all.length - 1]
+  if (type === 'step-loss') return all.with(-1, trainingAt(own, Date.parse(time)))
+  return type === 'run-started' && own.rounds !== null ? [...all, stretchFrom(Date.parse(time))] : all
+}
+
+/** Records may come twice, and those from the history late. */
+export function stretchesAfter(all: readonly Stretch[], record: RunRecord): readonly Stretch[] {
+  const ms = Date.parse(record.time)
+  const at = Math.max(
+    0,
+    all.findLastIndex(({ startMs }) => startMs <= ms),
+  )
+  const own = all[at]
+  switch (record.type) {
+    case 'assigned':
+    case 'applied':
+      return all.with(at, trainingAt(own, ms))
+    case 'run-started':
+    case 'peer-finished':
+    case 'run-finished':
+      return all.with(at, { ...own, goesOn: false })
+    case 'leader': {
+      const isStart = Object.values(startReasons).some((reason) => record.reason.startsWith(reason))
+      return isStart && ms >= (own.rounds?.[1] ?? ms) ? all.toSpliced(at + 1, 0, stretchFrom(ms)) : all
+    }
+    default:
+      return all
+  }
+}
+
+/** The time for which the run had trained by an instant, or by its latest round. */
+export function runMs(all: readonly Stretch[], atMs?: number): number {
+  return sum(
+    all.map(({ rounds, goesOn }, at) => {
+      if (rounds === null) return 0
+      const [firstMs, lastMs] = rounds
+      const endMs = goesOn && at === all.length - 1 ? Infinity : lastMs
+      return Math.max(0, Math.min(atMs ?? lastMs, endMs) - firstMs)
+    }),
+  )
+}
