@@ -113,7 +113,12 @@ export async function openPage(
     throw error
   })
   const { port, secrets } = page
-  replaceFile(runPaths(folder).page, JSON.stringify({ links: link ? page.linksFor('') : [], port, secrets }))
+  // A command that resumes a running peer is about to be refused, and must not take the links from it.
+  if (before === null || !(await localPeers(folder)).some(({ isRunning }) => isRunning))
+    replaceFile(
+      runPaths(folder).page,
+      JSON.stringify({ links: link ? page.linksFor('') : [], port, secrets }),
+    )
   if (resume) page.recall(await readRecords(runPaths(folder).events))
   const failure = await failureIn(folder)
   if (failure !== null) page.note(`the previous start failed: ${failure}`)

@@ -1,12 +1,18 @@
 // Tabs in runs with adapters, in a real browser. Skipped if there is no browser.
+
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { rename, stat } from 'node:fs/promises'
+import { createServer } from 'node:https'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import type { Browser, BrowserContext, Page } from 'playwright-core'
 import { chatml } from '../../../src/data/chat/chatml.js'
+import { makeCertificate } from '../../../src/network/reach/certificate.js'
 import type { PeerOptions } from '../../../src/peer/options/peer-options.js'
 import { readTicket } from '../../../src/protocol/wire/ticket.js'
 import { PageServer } from '../../../src/views/web/server.js'
+import { TabFiles } from '../../../src/views/web/tab-files.js'
 import { withOwnCache } from '../../support/own-cache.js'
 import { openBrowser } from '../../views/web/browsers.js'
 import { endless, Nest, type RunningPeer, tinySwarm } from '../peers.js'
@@ -110,6 +116,34 @@ describe('A browser that opened the link of a run with adapters', () => {
     await contribute(third, 'mira')
     await third.getByText(/was damaged, so it is downloaded again/).waitFor()
     await leave(third)
+  })
+
+  it('trains from a page on HTTPS, and first answers once the founder and that page are gone', async () => {
+    const files = new TabFiles()
+    const site = createServer(await makeCertificate(Date.now()), (request, response) => {
+      void files.answer(request, response, request.url ?? '')
+    })
+    await once(site.listen(0, '127.0.0.1'), 'listening')
+    const olor = nest.start({
+      name: 'olor',
+      engine: 'onnx-cpu',
+      ...(await founding('secure', 64, { template: chatml })),
+    })
+    const { link = '' } = await olor.next('listening')
+    const page = await browser.newPage({ ignoreHTTPSErrors: true })
+    page.setDefaultTimeout(90_000)
+    await page.goto(`https://friend.test:${(site.address() as AddressInfo).port}${TabFiles.path}#${link}`)
+    await contribute(page, 'petra', olor)
+    assert.equal(await page.evaluate('crossOriginIsolated'), true)
+    await page.getByRole('button', { name: 'Ask' }).waitFor()
+    await olor.stop()
+    site.close().closeAllConnections()
+    await page.getByText('Waiting for the run').waitFor()
+    await page.getByRole('button', { name: 'Stop' }).click()
+    await page.getByText(/^Stopped after/).waitFor()
+    await page.getByRole('button', { name: 'Ask' }).click()
+    await page.locator('blockquote', { hasText: /^Who flies south\?./s }).waitFor()
+    await page.close()
   })
 
   it("asks a chat model by the run's template, and shows why that failed, also after training", async () => {
