@@ -155,7 +155,10 @@ export class Display {
     const { config } = this.#state
     // An error may quote a private dataset.
     const failure = config && isPrivate(config) && error ? 'its terminal says why' : error?.message
-    if (failure !== undefined && config !== null) replaceFile(runPaths(this.folder).failure, failure)
+    const paths = runPaths(this.folder)
+    // The folder of a run that never began stays empty, so that the same command can use it again.
+    if (failure !== undefined && config !== null && existsSync(paths.genesis))
+      replaceFile(paths.failure, failure)
     this.#history.close()
     this.#stopFollowing()
     if (!this.#silent) this.#view.close()
