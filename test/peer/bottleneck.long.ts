@@ -13,7 +13,16 @@ import { Nest, type RunningPeer, ticketOf, tinySwarm } from './peers.js'
 describe('The bottleneck that a swarm names', () => {
   const nest = new Nest()
   const given = process.env
-  beforeEach(() => nest.open())
+  let syncMs = 0
+  beforeEach(async () => {
+    await nest.open()
+    // The real disk of a busy machine would be a second bottleneck.
+    syncMs = 0
+    const handle = await open(nest.corpus)
+    await handle.close()
+    for (const method of ['sync', 'datasync'])
+      mock.method(Object.getPrototypeOf(handle), method, async () => syncMs > 0 && pause(syncMs))
+  })
   afterEach(async () => {
     process.env = given
     mock.restoreAll()
@@ -48,10 +57,7 @@ describe('The bottleneck that a swarm names', () => {
   })
 
   it('is the disk for a slow disk', async () => {
-    const handle = await open(nest.corpus)
-    await handle.close()
-    for (const method of ['sync', 'datasync'])
-      mock.method(Object.getPrototypeOf(handle), method, () => pause(100))
+    syncMs = 100
     assert.equal(await ofTwo({}), 'saving')
   })
 

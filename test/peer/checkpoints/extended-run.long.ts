@@ -33,7 +33,11 @@ describe('A finished run that is extended', () => {
         },
       }
     }
-    const run = { stop: { versions: 7 }, checkpoints: { keep: 1 }, validation: { everyVersions: 4 } }
+    const run = {
+      stop: { versions: 7 },
+      checkpoints: { keep: 1, older: 0 },
+      validation: { everyVersions: 4 },
+    }
     const options = { name: 'anser', founder: true, swarm: tinySwarm(run, ['anser']) }
     const peer = nest.start({ ...options, resume, stopAfter: versions }, undefined, open)
     assert.equal((await peer.ended).kind, 'finished')
