@@ -1,10 +1,13 @@
 // A week of pretraining in small: a bad source, a spike, the way back, a lower rate and annealing, in two clusters.
+
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { sum } from '../../src/base/statistics.js'
+import { withTrainedTokens } from '../../src/cli/output/trained-tokens.js'
 import { byteTokenizer } from '../../src/data/tokenizers/byte.js'
 import { recordsOfRun } from '../../src/lab/report/run-records.js'
+import { loadTrainedModel } from '../../src/peer/checkpoints/trained-model.js'
 import { formatOf, type StreamManifest } from '../../src/peer/dataset/stream/dataset-stream.js'
 import { peerPaths, runPaths } from '../../src/peer/store/run-paths.js'
 import { versionPath } from '../../src/peer/store/versioned-files.js'
@@ -219,8 +222,10 @@ describe('A run that is steered through a week', function () {
       readFileSync(at('run', 'curves.csv'), 'utf8'),
       /^.*,validation_loss_web,validation_loss_code,validation_loss_bad\n/,
     )
-    const [, shares] = /<dt>time of anser<\/dt><dd>(.*?)</.exec(page)!
-    assert.equal(sum(shares.match(/\d+/g)!.map(Number)), 100)
+    // The founder may take no round in its last, short start, and then has no row.
+    const rows = [...page.matchAll(/<dt>time of \w+<\/dt><dd>(.*?)</g)]
+    assert.ok(rows.length > 0, page.slice(0, 5_000))
+    for (const [, shares] of rows) assert.equal(sum(shares.match(/\d+/g)!.map(Number)), 100)
   })
 
   it('tells in its model card how it was made, without a path or a text', async () => {
@@ -242,5 +247,13 @@ describe('A run that is steered through a week', function () {
     ])
       assert.ok(card.includes(`| ${row}`), `${row} is not in ${card}`)
     assert.doesNotMatch(card, /skein-cli-|part-0|geese|anser|branta|127\.0/)
+  })
+
+  it('has those tokens in the card of a machine that got the final model without its ledger', async () => {
+    const { name, origin } = await loadTrainedModel(at('run'))
+    const without = { ...origin, training: { ...origin!.training!, tokens: undefined } }
+    const { training } = await withTrainedTokens(without, at('run'), name)
+    const row = `| tokens in training | ${training?.tokens?.toLocaleString('en-US')} |`
+    assert.ok(readFileSync(at('run', 'export', 'README.md'), 'utf8').includes(row), row)
   })
 })

@@ -31,6 +31,7 @@ import {
 import { adapterUsage, folderUsage, ggufUsage, multimodalAdapterUsage } from '../output/export-usage.js'
 import { modelCard } from '../output/model-card.js'
 import { type OnProgress, warningOn, withProgress } from '../output/progress.js'
+import { withTrainedTokens } from '../output/trained-tokens.js'
 
 interface ExportOptions extends CheckpointOption {
   readonly out?: string
@@ -109,7 +110,9 @@ async function write({ io }: CommandContext, place: string, options: ExportOptio
   })
   const { trained, stored } = await withModel(source, open, checkpoint, checkpointNote(io))
   const folder = out ?? usualFolder(place, part)
-  const origin = trained.origin ?? { base: await baseModelIn(stored.baseFolder ?? source) }
+  const origin = trained.origin
+    ? await withTrainedTokens(trained.origin, place, trained.name)
+    : { base: await baseModelIn(stored.baseFolder ?? source) }
   const { tokenizer, template, name } = trained
   const speech = {
     tokenizer,
