@@ -7,10 +7,12 @@ import type { RunRecord } from '../../protocol/records.js'
 /** One start of a run. Its instants are in ms since 1970. */
 export interface Stretch {
   readonly startMs: number
-  /** When its first round was assigned, and its last one assigned or applied; null without any. */
+  /** When its first round was assigned, and its last one applied; null without any. */
   readonly rounds: readonly [firstMs: number, lastMs: number] | null
   /** False if training may have stopped after that last round. */
   readonly goesOn: boolean
+  /** When a round was last assigned, if none has been applied since. */
+  readonly assignedMs?: number
 }
 
 const stretchFrom = (startMs: number): Stretch => ({ startMs, rounds: null, goesOn: false })
@@ -42,6 +44,10 @@ export function stretchesAfter(all: readonly Stretch[], record: RunRecord): read
   const own = all[at]
   switch (record.type) {
     case 'assigned':
+      return all.with(
+        at,
+        ms < (own.rounds?.[0] ?? Infinity) ? trainingAt(own, ms) : { ...own, assignedMs: ms },
+      )
     case 'applied':
       return all.with(at, trainingAt(own, ms))
     case 'run-started':
@@ -50,7 +56,12 @@ export function stretchesAfter(all: readonly Stretch[], record: RunRecord): read
       return all.with(at, { ...own, goesOn: false })
     case 'leader': {
       const isStart = Object.values(startReasons).some((reason) => record.reason.startsWith(reason))
-      return isStart && ms >= (own.rounds?.[1] ?? ms) ? all.toSpliced(at + 1, 0, stretchFrom(ms)) : all
+      const lastMs = own.rounds?.[1] ?? ms
+      if (!isStart || ms < lastMs) return all
+      // A leader assigns rounds just before its election is committed and reported.
+      const { assignedMs = -Infinity } = own
+      const hasAssigned = assignedMs > (lastMs + ms) / 2
+      return all.toSpliced(at + 1, 0, hasAssigned ? trainingAt(stretchFrom(ms), ms) : stretchFrom(ms))
     }
     default:
       return all

@@ -30,6 +30,13 @@ describe('The time for which a run has trained', () => {
     assert.deepEqual([0, 10, 30, 46, 50].map(by), [0, 5_000, 10_000, 11_000, 15_000])
   })
 
+  it('leaves out a stop after which rounds are assigned before the election is reported', () => {
+    const assigned = (second: number) => at(second, 'anser', { type: 'assigned' } as never)
+    const resumed = records.toSpliced(4, 0, assigned(15.1), assigned(39.99))
+    assert.equal(runMs(resumed.reduce(stretchesAfter, noStretches)), 10_000 + 8_000)
+    assert.equal(runMs(records.toSpliced(4, 0, assigned(15.1)).reduce(stretchesAfter, noStretches)), 13_000)
+  })
+
   it('is the same in a report', () => {
     const times = withoutStops(records).map(timeOf)
     assert.equal(times[6] - times[1], 13_000)
