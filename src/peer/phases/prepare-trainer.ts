@@ -222,7 +222,8 @@ function reportStart(peer: PeerWithStores, parameters: number): void {
   const asked = withValues(config, effectiveGenesis.written)
   // The peers of a swarm file share a terminal, so only the first one says it.
   if ((options.swarm?.peers[0].name ?? options.name) === options.name || !trains)
-    notices(asked, { tabs: options.link, holders: !trains, workerTicket }).forEach(warn)
+    for (const notice of notices(asked, { tabs: options.link, holders: !trains, workerTicket }))
+      reporter.note(notice)
 }
 
 /** A user's loop has validated its own model, which is closest to the newest version. */

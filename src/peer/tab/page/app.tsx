@@ -158,6 +158,12 @@ function Invitation({ run, name, train }: InvitationProps) {
 /** A step over a base may take many seconds. */
 const digitsOf = (speed: number): number => (speed < 1 ? 2 : speed < 10 ? 1 : 0)
 
+const phaseWords: Readonly<Record<string, string>> = {
+  idle: ', and waits for its next round',
+  fetching: ', and fetches their latest model',
+  offering: ', and sends them its result',
+}
+
 function Training({ visit, stop, take }: Pick<AppProps, 'visit' | 'stop' | 'take'>) {
   const { stage, engine, download, stepsPerSecond, standing, doing, warning, isPaused, reachesLeader } = visit
   const facts: readonly (readonly [string, string])[] = [
@@ -207,7 +213,7 @@ function Training({ visit, stop, take }: Pick<AppProps, 'visit' | 'stop' | 'take
               ? 'Waiting for the run, which may be stopped. This tab goes on by itself when it is back.'
               : isPaused
                 ? 'Paused. This machine computes nothing, and the others continue without it.'
-                : `This machine is training with the others${doing === '' ? '' : ` (now: ${doing})`}.`}
+                : `This machine is training with the others${phaseWords[doing] ?? ''}.`}
           </p>
           <Facts all={facts} />
           {engine !== null && (

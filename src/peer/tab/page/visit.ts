@@ -36,6 +36,7 @@ export interface Visit extends Lasting {
   /** The steps taken in the latest rounds, which count once the round is applied. */
   readonly open: readonly (readonly [assignment: string, steps: number])[]
   readonly loss: number | null
+  /** The peer's phase. */
   readonly doing: string
   /** Version of the run's model that the tab has. */
   readonly version: number
@@ -135,7 +136,7 @@ export function afterEvent(visit: Visit, told: TabEvent): Visit {
       const why =
         outcome === 'failed'
           ? `The run has failed: ${reason}.`
-          : `The run does not accept this tab: ${reason}.`
+          : `The run does not accept this tab: ${reason.replace('--name', 'name')}.`
       return { ...visit, stage: outcome, why, isPaused: false }
     }
     case 'failed':
