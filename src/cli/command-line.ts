@@ -33,7 +33,7 @@ export function argumentsFor({ options }: Pick<Command, 'options'>, values: obje
   const given = new Map<string, unknown>(Object.entries(values))
   return options.flatMap((option) => {
     const [name, value] = [`--${option.name()}`, given.get(option.attributeName())]
-    if (value === undefined || isDeepStrictEqual(value, option.defaultValue)) return []
+    if (option.negate || value === undefined || isDeepStrictEqual(value, option.defaultValue)) return []
     return option.isBoolean() ? [name] : [value].flat().flatMap((each) => [name, String(each)])
   })
 }

@@ -14,7 +14,7 @@ import { span } from '../../src/views/format/clock.js'
 import { count, duration } from '../../src/views/format/numbers.js'
 import { peerOf } from '../../src/views/state/swarm-state.js'
 import { openBrowser } from '../views/web/browsers.js'
-import { type Running, Workplace } from './processes.js'
+import { type Running, realMain, run, Workplace } from './processes.js'
 
 const swarm = `
 name: geese
@@ -43,8 +43,9 @@ describe('The pages of a run', function () {
       .locator('dd')
   const status = async () => JSON.parse(await place.succeed('status', 'run', '--json')) as Overview
   const resume = (...options: string[]) => place.start('up', '--resume', '--out', 'run', ...options)
+  const onLoopback = (url: string) => url.trim().replace(/\/\/[^:]+/, '//127.0.0.1')
   const newLink = async (...options: string[]) =>
-    (await place.succeed('ticket', 'run', '--link', ...options)).replace(/\/\/[^:]+/, '//127.0.0.1')
+    onLoopback(await place.succeed('ticket', 'run', '--link', ...options))
   async function open(url: string, context?: ReturnType<Page['context']>): Promise<Page> {
     const opened = await (context ?? (await browser.newContext())).newPage()
     opened.setDefaultTimeout(60_000)
@@ -168,6 +169,27 @@ describe('The pages of a run', function () {
     await namesake.close()
   })
 
+  it('say that a link has expired, or that it and its tab were revoked', async () => {
+    const anHourAgo = '--import=data:text/javascript,Date.now=(now=>()=>now()-36e5)(Date.now)'
+    const old = await run(realMain, ['ticket', 'run', '--link', '--expires', '30m'], place.folder, {
+      NODE_OPTIONS: anHourAgo,
+    })
+    const late = await open(onLoopback(old.stdout))
+    await shows(late, /^The run does not accept this link: [^;]*expired/)
+    await late.close()
+
+    const stolen = await newLink()
+    const thief = await open(stolen)
+    await trainAs(thief, 'thief')
+    await page.getByRole('row', { name: /thief.*training/ }).waitFor()
+    await place.succeed('revoke', 'run', stolen.split('#')[1], '--reason', 'posted in public')
+    await shows(thief, /does not accept this tab: .*revoked.*posted in public/)
+    await thief.close()
+    const next = await open(stolen)
+    await shows(next, /^The run does not accept this link: [^;]*revoked/)
+    await next.close()
+  })
+
   it('show no speed while all are paused', async () => {
     await tab.getByRole('button', { name: 'Pause' }).click()
     await place.succeed('pause', 'run')
@@ -182,11 +204,14 @@ describe('The pages of a run', function () {
     await shows(page, 'stopped; this page continues')
     await shows(tab, 'Waiting for the run')
     await compareFigures()
+    const stoppedMs = Date.now()
     up = place.start(.../up --resume.*/.exec(printed)![0].split(' '))
     await shows(page, 'steps/s, all peers')
     assert.match(await invitation(), /anser only listens on this one/)
     await tabContributes()
     assert.equal(await tab.locator('.bad').count(), 0)
+    const [first, second] = stateInHistory(folder).stretches.flatMap(({ rounds }) => (rounds ? [rounds] : []))
+    assert.ok(first[1] < stoppedMs && stoppedMs < second[0], 'the stop does not count')
   })
 
   it('follow a failover, and then say why the run has failed', async () => {
@@ -249,5 +274,15 @@ describe('The pages of a run', function () {
     up = resume('--set', 'run.stop.versions=1000000')
     await shows(page, 'steps/s, all peers')
     assert.match(await invitation(), /only listens on this one/)
+  })
+
+  it('are no longer served after --no-web', async () => {
+    await place.succeed('stop', 'run')
+    await up.ended
+    up = resume('--no-web', '--json')
+    await up.shows('"applied"')
+    await assert.rejects(fetch(page.url()))
+    const refused = await place.run('ticket', 'run', '--link')
+    assert.match(refused.stderr, /resume it with: .* --link/)
   })
 })

@@ -81,16 +81,16 @@ export function withSavedOptions<Options extends DataLayout & { readonly set: re
 ): Options {
   const typed = command.optsWithGlobals<Options>()
   if (given === null) return typed
+  const isTyped = (key: string) => command.getOptionValueSourceWithGlobals(key) === 'cli'
   // Columns that are named now replace all the stored ones, which they might contradict.
   const replaced = columnKeys.some((key) => typed[key] !== undefined) ? columnKeys : []
   // The names of subsets and splits belong to one dataset.
-  const isOtherDataset = ['newData', 'corpus'].every(
-    (key) => command.getOptionValueSourceWithGlobals(key) === 'cli',
-  )
+  const isOtherDataset = ['newData', 'corpus'].every(isTyped)
   const outdated = [...replaced, ...(isOtherDataset ? splitKeys : [])]
+  const hasNoWeb = isTyped('web') && command.opts().web === false
+  const forgotten = new Set([...passing, 'command', ...(hasNoWeb ? ['webAt', 'link', 'linkAt'] : [])])
   const before = Object.entries(withoutLayout(given.options, outdated)).filter(
-    ([key]) =>
-      !passing.has(key) && key !== 'command' && command.getOptionValueSourceWithGlobals(key) !== 'cli',
+    ([key]) => !forgotten.has(key) && !isTyped(key),
   )
   const set = [...storedSet(given), ...typed.set]
   return { ...typed, ...Object.fromEntries(before), set }

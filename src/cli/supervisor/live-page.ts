@@ -39,7 +39,7 @@ export interface PageRequest extends WebOptions {
   readonly listen: readonly string[]
 }
 
-/** Adds `--web`, `--web-at` and `--link-at`. */
+/** Adds `--web`, `--no-web`, `--web-at` and `--link-at`. */
 export function addWebOptions(command: Command): Command {
   return command
     .option(
@@ -47,6 +47,7 @@ export function addWebOptions(command: Command): Command {
       'serves a live page of the run for browsers on this machine, and /metrics for Prometheus; prints its address; example: up peers/trio.yaml --web',
       false,
     )
+    .option('--no-web', 'with --resume, no longer serves the live page or a link; example: --resume --no-web')
     .option(
       '--web-at <address>',
       'port or host:port to serve the live page on; for other machines, its address contains a secret token; example: --web-at 0.0.0.0:7070 (default: port 7070 or, if that is taken, any free one)',

@@ -1,4 +1,9 @@
 // Friends who train in a browser at home, using a page from a web host that knows nothing about the run.
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { text } from 'node:stream/consumers'
+import { keyHeader } from '../../../src/views/questions.js'
+import type { Host } from './bed.js'
 import { homesOn } from './homes.js'
 import { flockOn, onBed } from './on-bed.js'
 import { visitorsOn } from './visitors.js'
@@ -51,4 +56,46 @@ describe('Browsers of friends', () => {
       await visit(there, await site(), 'anser', 'maria', browser)
       await flock().next('applied', ({ worker }) => worker === 'maria')
     })
+})
+
+describe('The live page on a network', () => {
+  const bed = onBed()
+  const flock = flockOn(bed)
+
+  /** @returns the status and the text of the answer */
+  function request(host: Host, url: string, key?: string): Promise<string> {
+    const options = key === undefined ? {} : { method: 'POST', headers: { [keyHeader]: key } }
+    const script = `const answer = await fetch('${url}', ${JSON.stringify(options)})
+      console.log(answer.status, await answer.text())`
+    return text(bed().node(host, '-e', [script]).stdout!)
+  }
+
+  it('lets another host watch with the token, and join with the invitation that only the owner gets', async () => {
+    bed().network('lan', '192.168.1')
+    const [owner, friend] = ['anser', 'branta'].map((name, i) => bed().host(name, 'lan', 20 + i))
+    const file = flock().swarm('homes', ['anser'], { membership: 'ticket', stop: { versions: 1_000_000 } })
+    const { process: anser } = flock().start(owner, 'anser', [
+      'peer',
+      file,
+      '--listen',
+      '0.0.0.0',
+      '--web-at',
+      '0.0.0.0:7070',
+    ])
+    let printed = ''
+    while (!/#key=.*\n/.test(printed)) printed += (await once(anser.stderr!, 'data'))[0]
+    const [, token, key] = /(\?token=\S+)#key=(\S+)/.exec(printed)!
+    const page = `http://${owner.address}:7070`
+    await flock().next('applied', () => true)
+    assert.match(await request(friend, `${page}/metrics`), /^403/)
+    assert.match(await request(friend, `${page}/metrics${token}`), /^200/)
+    assert.match(await request(friend, `${page}/ticket${token}`, key), /^403/)
+    const invitation = await request(owner, `${page}/ticket${token}`, key)
+    flock().start(
+      friend,
+      'branta',
+      /join skein1\S+/.exec(invitation)?.[0].split(' ') ?? assert.fail(invitation),
+    )
+    await flock().next('applied', ({ worker }) => worker === 'branta')
+  })
 })
