@@ -222,10 +222,12 @@ describe('A run that is steered through a week', function () {
       readFileSync(at('run', 'curves.csv'), 'utf8'),
       /^.*,validation_loss_web,validation_loss_code,validation_loss_bad\n/,
     )
-    // The founder may take no round in its last, short start, and then has no row.
-    const rows = [...page.matchAll(/<dt>time of \w+<\/dt><dd>(.*?)</g)]
-    assert.ok(rows.length > 0, page.slice(0, 5_000))
-    for (const [, shares] of rows) assert.equal(sum(shares.match(/\d+/g)!.map(Number)), 100)
+    const rows = [...page.matchAll(/<dt>time of (\w+)<\/dt><dd>(.*?)</g)]
+    assert.ok(
+      rows.some(([, name]) => name === 'anser'),
+      page.slice(0, 5_000),
+    )
+    for (const [, , shares] of rows) assert.equal(sum(shares.match(/\d+/g)!.map(Number)), 100)
   })
 
   it('tells in its model card how it was made, without a path or a text', async () => {

@@ -5,8 +5,7 @@ import { type Gateway, gatewaysOf } from '../../protocol/core/leading/membership
 import { describeFaultTolerance, isMajority } from '../../protocol/core/ledger/configuration.js'
 import type { ClusterRow, Tuned } from '../../protocol/core/reports.js'
 import type { NamedPeer, PeerStatus, StatusPath } from '../../protocol/ports/status.js'
-import type { TimeRow } from '../../protocol/wire/time-spent.js'
-import { bottleneckText, withRows } from '../../views/state/bottleneck.js'
+import { bottleneckText, byMachine, type MachineTime } from '../../views/state/bottleneck.js'
 import { knowsRounds, peerOf, type SwarmState } from '../../views/state/swarm-state.js'
 
 /** What is known about one peer. */
@@ -72,7 +71,7 @@ export interface Overview {
   /** Empty with a single cluster. */
   readonly byCluster: readonly ClusterRow[]
   /** How each machine has spent its time since its last start. */
-  readonly timeSpent: readonly TimeRow[]
+  readonly timeSpent: readonly MachineTime[]
   /** What costs the swarm most, and the remedy; null until a machine has trained. */
   readonly bottleneck: string | null
   /** What was refused and how often, summed over all peers that were asked. */
@@ -94,10 +93,7 @@ export function overviewOf(from: string, told: readonly ReportedStatus[], now: D
   const peers = knownPeers(told, informed, now)
   const here = peers.flatMap(({ up, id }) => (up ? [id] : []))
   const current = told.filter((one) => one.running === running)
-  const timeSpent = withRows(
-    [],
-    current.flatMap(({ status }) => status.timeSpent ?? []),
-  )
+  const timeSpent = byMachine(current.flatMap(({ status }) => status.timeSpent ?? []))
   const sets = voters === null ? null : { voters, next }
   const named = <One extends { readonly who: string }>(one: One) => ({
     ...one,

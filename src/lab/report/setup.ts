@@ -17,7 +17,7 @@ import { bytes, count } from '../../views/format/format.js'
 import { modelName } from '../../views/format/model-text.js'
 import { several } from '../../views/format/numbers.js'
 import { recipeText } from '../../views/format/recipe-text.js'
-import { bottleneckText, percentagesOf, timeAfter } from '../../views/state/bottleneck.js'
+import { bottleneckText, byMachine, percentagesOf } from '../../views/state/bottleneck.js'
 import { laterTuned } from '../../views/state/fold.js'
 import { maximum } from '../experiments/statistics.js'
 import { topologyOf } from './topology.js'
@@ -55,9 +55,9 @@ export function setupOf(records: readonly EventRecord[], written: unknown): Setu
   }
 }
 
-/** Where the time of a run's machines has gone since their last starts. */
+/** Where the time of a run's machines has gone. */
 export function timeWords(records: readonly EventRecord[]): Setup {
-  const rows = records.reduce(timeAfter, [])
+  const rows = byMachine(recordsOf(records, 'time-spent').flatMap(({ machines }) => machines))
   const sharesOf = (ms: TimeSpent) => percentagesOf(ms).map((share, at) => `${timeUses[at]} ${share} %`)
   return {
     ...Object.fromEntries(rows.map(({ name, ms }) => [`time of ${name}`, sharesOf(ms).join(', ')])),

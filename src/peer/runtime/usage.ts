@@ -5,6 +5,7 @@ import type { Report } from '../../protocol/core/reports.js'
 import type { Traffic } from '../../protocol/ports/mesh.js'
 import type { Sent } from '../../protocol/ports/status.js'
 import type { StepProgress } from '../../protocol/ports/trainer.js'
+import type { TimeOfStart } from '../../protocol/wire/time-spent.js'
 import { TimeMeter } from './time-meter.js'
 
 /** Measures how late the event loop runs. */
@@ -80,11 +81,16 @@ export class UsageMeter {
     return this.#emulatedMs / Math.max(1, (this.#endedAt ?? this.now()) - this.#beganAt)
   }
 
+  get timeSpent(): TimeOfStart | undefined {
+    const ms = this.time.spent
+    return ms && { start: this.#beganAt ?? 0, ms }
+  }
+
   finalStats(traffic: CountedTraffic): FinalStats {
-    const { spent } = this.time
+    const { timeSpent } = this
     return {
       type: 'farewell',
-      ...(spent && { timeSpent: spent }),
+      ...(timeSpent && { timeSpent }),
       utilisation: this.utilisation,
       emulated: this.emulated,
       ...this.sentInAll(traffic),

@@ -131,7 +131,7 @@ export class StatusPublisher {
   }
 
   #timeRows(): TimeRow[] {
-    return this.#times.rows(this.watched.state(), this.watched.account?.time.spent)
+    return this.#times.rows(this.watched.state(), this.watched.account?.timeSpent)
   }
 
   /** Reports how the machines have spent their time, as far as this peer knows. */
@@ -174,7 +174,7 @@ export class StatusPublisher {
     return {
       interClusterBytes: traffic().interClusterSent,
       interClusterBefore: account?.earlier.interClusterBytes || undefined,
-      timeSpent: account?.time.spent,
+      timeSpent: account?.timeSpent,
     }
   }
 

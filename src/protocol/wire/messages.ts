@@ -28,7 +28,7 @@ import {
 import { manifestSchema } from './manifest.js'
 import { ownerTagSchema } from './shared-steps.js'
 import { siteDatasetSchema, sitesTableFields } from './sites.js'
-import { timeSpentSchema } from './time-spent.js'
+import { timeOfStartSchema } from './time-spent.js'
 
 /** Maximum number of ledger entries in one message; an entry takes 60 to 400 bytes. */
 const MAX_ENTRIES = 1024
@@ -211,7 +211,7 @@ const toLeader = [
     emulated: amount,
     bytesSent: z.record(z.string().max(64), amount).readonly(),
     interClusterBytes: amount,
-    timeSpent: timeSpentSchema.optional(),
+    timeSpent: timeOfStartSchema.optional(),
   }),
 ] as const
 

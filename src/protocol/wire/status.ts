@@ -17,7 +17,7 @@ import {
   text,
   whole,
 } from './fields.js'
-import { timeRowsSchema, timeSpentSchema } from './time-spent.js'
+import { timeOfStartSchema, timeRowsSchema } from './time-spent.js'
 
 /** Maximum number of members in one status. Even with the longest names they fit in a control message. */
 export const MAX_STATUS_MEMBERS = 100
@@ -38,7 +38,7 @@ export const briefRequestSchema = z.strictObject({
   interClusterBytes: whole,
   /** The same in the member's earlier starts. */
   interClusterBefore: whole.optional(),
-  timeSpent: timeSpentSchema.optional(),
+  timeSpent: timeOfStartSchema.optional(),
 })
 
 const names = z.array(name).max(MAX_CLUSTER_NAMES).readonly()

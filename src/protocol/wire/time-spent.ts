@@ -1,4 +1,4 @@
-// How a machine has spent its time since its first round, as it tells its leader.
+// How a machine has spent its time since the first round of a start, as it tells its leader.
 
 import * as z from 'zod'
 import { sum } from '../../base/statistics.js'
@@ -16,8 +16,14 @@ export const timeUses = [
 export type TimeUse = (typeof timeUses)[number]
 
 /** In ms. Every moment counts for one use, and a moment in which the machine computes counts for no other. */
-export type TimeSpent = Parsed<typeof timeSpentSchema>
-export const timeSpentSchema = z.record(z.enum(timeUses), z.number().nonnegative())
+export type TimeSpent = TimeOfStart['ms']
+
+export type TimeOfStart = Parsed<typeof timeOfStartSchema>
+export const timeOfStartSchema = z.strictObject({
+  /** Any number that tells a machine's starts apart. */
+  start: z.number(),
+  ms: z.record(z.enum(timeUses), z.number().nonnegative()),
+})
 
 export const totalOf = (ms: TimeSpent): number => sum(Object.values(ms))
 
@@ -27,5 +33,5 @@ export const shareOf = (ms: TimeSpent, use: TimeUse): number => ms[use] / (total
 export const MAX_TIME_ROWS = 32
 
 export type TimeRow = Parsed<typeof rowSchema>
-const rowSchema = z.strictObject({ name, ms: timeSpentSchema })
+const rowSchema = timeOfStartSchema.extend({ name })
 export const timeRowsSchema = z.array(rowSchema).max(MAX_TIME_ROWS).readonly()

@@ -1,7 +1,6 @@
 // Turns the time that machines have spent into shares, and names what holds their swarm back.
 
 import { mean, sum } from '../../base/statistics.js'
-import type { RunRecord } from '../../protocol/records.js'
 import {
   shareOf,
   type TimeRow,
@@ -20,18 +19,26 @@ export function percentagesOf(ms: TimeSpent): number[] {
   return ends.map((end, at) => end - (ends[at - 1] ?? 0))
 }
 
-/** Keeps each machine's later row, in the order of their names. Peers pass on what they have heard, which may be older. */
+/** Keeps the later row of each start. Peers pass on what they have heard, which may be older. */
 export function withRows(known: readonly TimeRow[], rows: readonly TimeRow[]): TimeRow[] {
-  const all = new Map(known.map((row) => [row.name, row]))
-  for (const row of rows)
-    if (totalOf(row.ms) >= totalOf((all.get(row.name) ?? row).ms)) all.set(row.name, row)
-  return [...all.values()].sort((a, b) => a.name.localeCompare(b.name))
+  const all = new Map<string, TimeRow>()
+  for (const row of [...known, ...rows]) {
+    const key = `${row.start} ${row.name}`
+    if (totalOf(row.ms) >= totalOf((all.get(key) ?? row).ms)) all.set(key, row)
+  }
+  return [...all.values()]
 }
 
-/** A machine that joins may have started again, and then counts from zero. */
-export function timeAfter(known: readonly TimeRow[], record: RunRecord): readonly TimeRow[] {
-  if (record.type === 'joined') return known.filter(({ name }) => name !== record.name)
-  return record.type === 'time-spent' ? withRows(known, record.machines) : known
+export type MachineTime = Pick<TimeRow, 'name' | 'ms'>
+
+/** Adds up the starts of each machine, in the order of their names. */
+export function byMachine(rows: readonly TimeRow[]): MachineTime[] {
+  const all = new Map<string, TimeSpent>()
+  for (const { name, ms } of withRows([], rows)) {
+    const added = timeUses.map((use) => [use, ms[use] + (all.get(name)?.[use] ?? 0)])
+    all.set(name, Object.fromEntries(added))
+  }
+  return [...all].map(([name, ms]) => ({ name, ms })).sort((a, b) => a.name.localeCompare(b.name))
 }
 
 const causes: Record<Exclude<TimeUse, 'computing'>, readonly [what: string, remedy: string]> = {
@@ -50,7 +57,7 @@ const causes: Record<Exclude<TimeUse, 'computing'>, readonly [what: string, reme
 const small = 0.15
 
 /** The use that costs the swarm most. */
-export function bottleneckOf(rows: readonly TimeRow[]): TimeUse {
+export function bottleneckOf(rows: readonly MachineTime[]): TimeUse {
   const shares = (use: TimeUse) => rows.map(({ ms }) => shareOf(ms, use))
   // Everyone waits for the disk of a voter, and waiting is often just the effect of another machine's delay.
   const costOf = (use: TimeUse) =>
@@ -61,7 +68,7 @@ export function bottleneckOf(rows: readonly TimeRow[]): TimeUse {
 }
 
 /** One sentence with the bottleneck and its remedy. @param rows at least one */
-export function bottleneckText(rows: readonly TimeRow[]): string {
+export function bottleneckText(rows: readonly MachineTime[]): string {
   const use = bottleneckOf(rows)
   if (use === 'computing')
     return `computing, which takes ${percent(mean(rows.map(({ ms }) => shareOf(ms, use))))} of the time; more or faster machines would help`

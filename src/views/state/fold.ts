@@ -5,7 +5,7 @@ import { batchesIn, type RecordOf, type RunRecord, roundsIn, trainingLossOf } fr
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { StopConfig } from '../../protocol/swarmfile/stop-schema.js'
 import { withAnswers } from './answers.js'
-import { timeAfter } from './bottleneck.js'
+import { withRows } from './bottleneck.js'
 import { neverTrainedOf } from './held-out.js'
 import { type LossPoint, withPoint } from './loss-curve.js'
 import { changeOfPeer, isPresent, type PeerView } from './peer-view.js'
@@ -165,10 +165,7 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
         peers: state.peers.map((peer) => placed(peer, record.clusters)),
       }
     case 'time-spent':
-    case 'joined':
-      return isBeforeResuming(state, record)
-        ? state
-        : { ...state, timeSpent: timeAfter(state.timeSpent, record) }
+      return { ...state, timeSpent: withRows(state.timeSpent, record.machines) }
     case 'fault':
       return { ...state, faults: state.faults + 1 }
     case 'recovered': {

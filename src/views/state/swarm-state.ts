@@ -47,7 +47,7 @@ export interface SwarmState {
   /** In the order in which they appeared. */
   readonly peers: readonly PeerView[]
   readonly byCluster: readonly ClusterRow[]
-  /** Since each machine's last start. */
+  /** A row for each start of a machine. */
   readonly timeSpent: readonly TimeRow[]
   readonly version: number
   /** Local steps in applied contributions of all workers. */

@@ -19,7 +19,7 @@ import {
 import { bytesIfKnown, countsText, sourceLosses } from '../format/numbers.js'
 import { changeText } from '../format/recipe-text.js'
 import { type Compared, compared, driftExample } from '../state/answers.js'
-import { bottleneckText } from '../state/bottleneck.js'
+import { bottleneckText, byMachine } from '../state/bottleneck.js'
 import { isUnvalidated } from '../state/held-out.js'
 import { activityOf, type PeerView, totalBytes } from '../state/peer-view.js'
 import { runMs } from '../state/run-time.js'
@@ -53,7 +53,8 @@ export function summaryLines(ofRun: SwarmState, options: SummaryOptions): string
   const { columns, colors, folder, next } = options
   const checkpoint = state.best?.isResult ? state.best.path : state.checkpoint
   const spike = spikeIn(ofRun)
-  const times = timeTableLines(state.timeSpent, columns)
+  const timeSpent = byMachine(state.timeSpent)
+  const times = timeTableLines(timeSpent, columns)
   const facts = [
     ...lossFacts(state, colors),
     ...sourceFacts(state),
@@ -64,7 +65,7 @@ export function summaryLines(ofRun: SwarmState, options: SummaryOptions): string
     ...heldOutFacts(state),
     ...runFacts(state),
     ...trafficFacts(state),
-    ...(times.length === 0 ? [] : [['bottleneck', clean(bottleneckText(state.timeSpent))]]),
+    ...(times.length === 0 ? [] : [['bottleneck', clean(bottleneckText(timeSpent))]]),
     ...(folder === null ? [] : [['run folder', folder]]),
     ...(checkpoint === null ? [] : [['checkpoint', clean(checkpoint)]]),
   ]
@@ -74,7 +75,7 @@ export function summaryLines(ofRun: SwarmState, options: SummaryOptions): string
   const [header, ...peers] = tableLines(summaryPeers(state), columnsOfPeers, columns)
   const restarted =
     state.resumed || state.peers.some((peer) => peer.hasReturned)
-      ? [`time shares${state.finished === null ? ' and bytes' : ''} count from each peer's last start`]
+      ? [`${state.finished === null ? 'bytes, ' : ''}training and emulated count from each peer's last start`]
       : []
   const split =
     knowsRounds(state) && state.peers.some(({ steps, batches }) => batches < steps)

@@ -4,7 +4,12 @@ import { sum } from '../../../src/base/statistics.js'
 import { TimeMeter } from '../../../src/peer/runtime/time-meter.js'
 import type { PeerState } from '../../../src/protocol/core/state.js'
 import { type TimeSpent, timeUses } from '../../../src/protocol/wire/time-spent.js'
-import { bottleneckOf, bottleneckText, percentagesOf } from '../../../src/views/state/bottleneck.js'
+import {
+  bottleneckOf,
+  bottleneckText,
+  byMachine,
+  percentagesOf,
+} from '../../../src/views/state/bottleneck.js'
 
 const none = Object.fromEntries(timeUses.map((use) => [use, 0])) as TimeSpent
 
@@ -71,6 +76,23 @@ describe("A peer's time", () => {
         assert.ok(Math.abs(sum(Object.values(meter.spent!)) - now) <= timeUses.length / 2)
         assert.equal(sum(percentagesOf(meter.spent!)), 100)
       }),
+    )
+  })
+})
+
+describe("A machine's time in a run", () => {
+  it('adds up its starts, each with its latest figures', () => {
+    const row = (name: string, start: number, computing: number) => ({
+      name,
+      start,
+      ms: { ...none, computing },
+    })
+    assert.deepEqual(
+      byMachine([row('b', 1, 10), row('b', 1, 50), row('b', 2, 5), row('b', 1, 30), row('a', 1, 7)]),
+      [
+        { name: 'a', ms: { ...none, computing: 7 } },
+        { name: 'b', ms: { ...none, computing: 55 } },
+      ],
     )
   })
 })

@@ -153,7 +153,7 @@ export class TabPeer {
         () => {},
       )
       const { interClusterSent: interClusterBytes } = mesh.traffic()
-      mesh.status(leader, { interClusterBytes, timeSpent: this.#account.time.spent }).catch(() => {})
+      mesh.status(leader, { interClusterBytes, timeSpent: this.#account.timeSpent }).catch(() => {})
     }, pulseMs)
     try {
       return await driver.ended

@@ -294,7 +294,7 @@ function reportSummary(
   const named = finalStats.map(([id, stats]) => [ledger.members.get(id)?.name ?? id, stats] as const)
   const byPeer = (of: (stats: FinalStats) => number) =>
     Object.fromEntries(named.map(([name, stats]) => [name, of(stats)]))
-  const machines = named.flatMap(([name, { timeSpent: ms }]) => (ms ? { name, ms } : []))
+  const machines = named.flatMap(([name, { timeSpent }]) => (timeSpent ? { name, ...timeSpent } : []))
   if (machines.length > 0) report(ctx, { type: 'time-spent', machines: machines.slice(0, MAX_TIME_ROWS) })
   const { steps } = ledger
   report(ctx, {
