@@ -95,30 +95,29 @@ const productPlusBias: Rule = (node, { record, isUsedOnce }) => {
   return [record.one('Gemm', [...made.inputs, added], product.shape, attributes)]
 }
 
+/** Fewer rows than this are read from the cache. */
+const MIN_LONG = 64
+
 /**
- * A^T B, where A is long and no wider than B. The runtime's product would read A^T in small pieces, each from
- * many rows. An explicit transpose is cheaper, and can be reused by every product of the same A.
+ * A^T B, where both are long. The runtime's product would read A^T in small pieces, each from many rows. It is cheaper to
+ * transpose the narrower factor, which every product of that factor can reuse. If that is B, the result is (B^T A)^T.
  */
 function transposedOnce(): Rule {
   const known = new Map<number, Value>()
   return (node, { record }) => {
-    if (node.operator !== 'FusedMatMul' || node.attributes.transA !== 1) return null
-    const [a, b] = node.inputs
-    const [K, M] = a.shape
-    if (a.shape.length !== 2 || M > node.outputs[0].shape.at(-1)! || K < M) return null
-    const transposed = known.get(a.id) ?? record.one('Transpose', [a], a.shape.toReversed(), { perm: [1, 0] })
-    known.set(a.id, transposed)
-    const { transA: _, ...attributes } = node.attributes
-    return [
-      record.one(
-        'FusedMatMul',
-        [transposed, b],
-        node.outputs[0].shape,
-        attributes,
-        'float32',
-        'com.microsoft',
-      ),
-    ]
+    const { transA, ...attributes } = node.attributes
+    if (node.operator !== 'FusedMatMul' || transA !== 1) return null
+    const { shape } = node.outputs[0]
+    const [rows, columns] = shape.slice(-2)
+    const isFlipped = rows > columns
+    const [narrow, wide] = isFlipped ? node.inputs.toReversed() : node.inputs
+    const [K, M] = narrow.shape.slice(-2)
+    if (K < Math.max(M, MIN_LONG) || (isFlipped && attributes.transB === 1)) return null
+    if (!known.has(narrow.id)) known.set(narrow.id, record.transposed(narrow))
+    const result = isFlipped ? shape.toSpliced(-2, 2, columns, rows) : shape
+    const factors = [known.get(narrow.id)!, wide]
+    const product = record.one('FusedMatMul', factors, result, attributes, 'float32', 'com.microsoft')
+    return [isFlipped ? record.transposed(product) : product]
   }
 }
 

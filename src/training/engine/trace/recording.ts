@@ -55,6 +55,17 @@ export class Recording {
     return this.one('Reshape', [this.full(before), this.int64(shape)], shape)
   }
 
+  /** Swaps the last two axes. */
+  transposed(x: Value): Value {
+    const perm = x.shape.map((_, axis) => axis).toSpliced(-2, 2, x.shape.length - 1, x.shape.length - 2)
+    return this.one(
+      'Transpose',
+      [x],
+      perm.map((axis) => x.shape[axis]),
+      { perm },
+    )
+  }
+
   scalar(value: number, type: ElementType = 'float32'): Value {
     return this.graph.uniform(value, { type, shape: [] })
   }

@@ -28,7 +28,8 @@ const feeds: Feeds = {
   matrix: floats([4, 5], 6),
   scale: floats([], 7),
   short: floats([6, 8], 13),
-  tall: floats([6, 4], 14),
+  tall: floats([64, 4], 14),
+  wider: floats([64, 5], 15),
   whole: integers([2, 3], [1, 2, 3, 4, 5, 6]),
   // [M, G, K] and [K, G, N], and the same with the last axes swapped
   left: floats([4, 3, 6], 8),
@@ -194,25 +195,31 @@ describe('An addition to a matrix product on the CPU', () => {
   })
 })
 
-describe('A product with the transpose of a long and narrow matrix on the CPU', () => {
+describe('A product with the transpose of a long matrix on the CPU', () => {
   it('uses an explicit transpose, shared by all products of the matrix', async () => {
     await assertOperators(
-      ({ tall, b, short }) => tf.concat([tf.matMul(tall, b, true), tf.matMul(tall, short, true)], 1),
+      ({ tall, wider }) => tf.concat([tf.matMul(tall, wider, true), tf.matMul(tall, tall, true)], 1),
       { Transpose: 1, FusedMatMul: 2, Concat: 1 },
     )
   })
 
   it('can be combined with a transpose of the other side, a scaling and an addition', async () => {
     await assertOperators(
-      ({ tall, turned, bias }) => {
-        const other = tf.reshape(tf.slice(turned, [0, 0, 0], [5, 1, 6]), [5, 6])
-        return tf.add(tf.mul(tf.matMul(tall, other, true, true), 3), bias)
-      },
-      { Slice: 1, Reshape: 1, Transpose: 1, Gemm: 1 },
+      ({ tall, wider, bias }) =>
+        tf.add(tf.mul(tf.matMul(tall, tf.reshape(wider, [5, 64]), true, true), 3), bias),
+      { Reshape: 1, Transpose: 1, Gemm: 1 },
     )
   })
 
-  it('leaves the transpose to the product operator for short matrices, and for batches', async () => {
+  it('transposes the other side and the result if that side is narrower, also in batches', async () => {
+    await assertOperators(({ tall, wider }) => tf.matMul(wider, tall, true), { Transpose: 2, FusedMatMul: 1 })
+    await assertOperators(
+      ({ tall, wider }) => tf.matMul(tf.stack([wider, wider]), tf.reshape(tall, [2, 64, 2]), true),
+      { Reshape: 3, Concat: 1, Transpose: 2, FusedMatMul: 1 },
+    )
+  })
+
+  it('leaves the transpose to the product operator for short matrices', async () => {
     await assertOperators(({ short, b }) => tf.matMul(short, b, true), { FusedMatMul: 1 })
     await assertOperators(({ batches }) => tf.matMul(batches, batches, true), { FusedMatMul: 1 })
   })
