@@ -8,11 +8,11 @@ Requests and answers are lines of JSON. The program starts with
   {"ready": true, "torch": "2.6.0", "device": "AMD EPYC", "blas": "OpenBLAS", "parameters": 5904384}
 and answers each line of its input, until the input ends:
   {"run": "steps", "count": 3}    -> {"ms": [101.2, 99.8, 100.1]}   steps, each timed
-  {"run": "sgemm", "size": 2048}  -> {"gflops": 215.3}              fastest product of two square matrices
+  {"run": "sgemm", "size": 2048}  -> {"gflops": 215.3}              fastest square product, in the step's precision
   {"run": "memory"}               -> {"peakBytes": 1203765248}      of the process, or allocated on the GPU
 After an error, it prints a line {"error": "..."} and exits with code 1.
 
-MKL does not use its AVX-512 kernels on AMD processors, which shows in the sgemm figure.
+MKL does not use its AVX-512 kernels on AMD processors, which shows in the sgemm figure of float32.
 """
 
 from __future__ import annotations
@@ -229,8 +229,7 @@ class Bench:
         self.optimiser.step()
 
     def sgemm(self, size: int) -> dict[str, Any]:
-        a = torch.randn(size, size, device=self.device)
-        b = torch.randn(size, size, device=self.device)
+        a, b = torch.randn(2, size, size, device=self.device, dtype=torch.bfloat16 if self.has_bf16 else None)
         product = functools.partial(torch.mm, a, b, out=torch.empty_like(a))
         self.timed(product)
         best, spent = math.inf, 0.0
