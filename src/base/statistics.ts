@@ -47,3 +47,14 @@ export const clamp = (value: number, least: number, most: number): number =>
   Math.min(most, Math.max(least, value))
 
 export const toTwoDigits = (value: number): number => Number(value.toPrecision(2))
+
+/** 1 if both are zero. */
+export function cosineSimilarity(a: ArrayLike<number>, b: ArrayLike<number>): number {
+  let [ab, aa, bb] = [0, 0, 0]
+  for (let i = 0; i < a.length; i++) {
+    ab += a[i] * b[i]
+    aa += a[i] ** 2
+    bb += b[i] ** 2
+  }
+  return aa + bb === 0 ? 1 : ab / Math.sqrt(aa * bb)
+}

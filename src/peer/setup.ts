@@ -137,7 +137,7 @@ export function trainerSetup(
   return {
     model: run.model,
     ...(run.adapter !== undefined && base !== undefined && { adapted: { adapter: run.adapter, base } }),
-    ...(allowsInt8 && options.int8 !== 'off' && { int8: true }),
+    ...((allowsInt8 || run.adapter === undefined) && options.int8 !== 'off' && { int8: true }),
     ...(typeof documentMask === 'number' && !dataset.tokens.packing && { documentEnd: documentMask }),
     inner: run.inner,
     seed: run.seed,

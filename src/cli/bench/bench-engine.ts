@@ -52,7 +52,7 @@ export function addBenchEngine(
     .command('engine')
     .summary('measures how fast engines run training steps')
     .description(
-      "Measures training steps (forward, backward, clipping, AdamW) for each engine, model size and number of threads, in separate processes: time, tokens per second, GFLOP/s, also as a share of what matrix multiplications alone reach, and peak memory. With --against torch, PyTorch takes the same steps in alternation, compiled, and in bfloat16 if the hardware has it, and the last column is the engine's speed relative to PyTorch's.",
+      "Measures training steps (forward, backward, clipping, AdamW) for each engine, model size and number of threads, in separate processes: time, tokens per second, GFLOP/s, also as a share of what matrix multiplications alone reach, and peak memory. Like a peer, onnx-cpu multiplies in int8 where that pays. With --against torch, PyTorch takes the same steps in alternation, compiled, and in bfloat16 if the hardware has it, and the last column is the engine's speed relative to PyTorch's.",
     )
     .addOption(
       new Option(

@@ -130,7 +130,7 @@ async function prepare(written: SwarmFile, options: TrialOptions): Promise<Trial
   const start = await warmStartOf(run, dataset)
   const figures = runFigures({ run, ...start }, dataset)
   const microBatch = leastMicroBatch(peers)
-  const own = { engine, device, threads, slowdown: 1, microBatch }
+  const own = { engine, device, threads, slowdown: 1, microBatch, int8: 'off' as const }
   const texts = await Promise.all(
     loaded.map(async (text) => {
       const its = runFigures({ run: text.run, ...start }, text.dataset)

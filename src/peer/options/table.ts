@@ -130,7 +130,7 @@ export const commonOptions = {
       if (text === 'auto' || text === 'off') return text
       throw new RangeError('Expected auto or off.')
     },
-    help: 'whether a CPU that trains adapters multiplies by the base model in int8; auto does so if it is accurate and faster here; example: --int8 off (default: auto)',
+    help: 'whether a CPU multiplies by the weights in int8 while it trains; auto does so if it is accurate and faster here; example: --int8 off (default: auto)',
   },
   cluster: {
     argument: 'name',

@@ -61,7 +61,7 @@ export interface Adapted {
 export interface TrainerSetup {
   readonly model: ModelChoice
   readonly adapted?: Adapted
-  /** Whether training and generation may multiply by the base in int8. Evaluation never does. */
+  /** Whether training may multiply in int8, and generation by a base in int8. Evaluation never does. */
   readonly int8?: boolean
   readonly replay?: ReplaySetup
   /** The token that ends a document, if attention must not cross it in plain text. */

@@ -34,6 +34,7 @@ export class EngineInUse {
    */
   async do<Result>(what: string, work: (engine: Engine) => Promise<Result>): Promise<Result> {
     this.#isReleased = false
+    this.#engine.listen?.((problem) => this.warnOf(problem))
     try {
       return await work(this.#engine)
     } catch (error) {

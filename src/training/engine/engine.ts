@@ -46,6 +46,8 @@ export interface Engine {
   peakBytes?(): Promise<number | null>
   /** Frees what it has on its GPU, once all sessions have ended. The next session uploads it again. */
   release?(): Promise<void>
+  /** Names who hears of problems that it overcomes by itself. */
+  listen?(warn: (message: string) => void): void
   /** Tries to recover from this error on the same device; null if it cannot. */
   recover?(error: Error): Promise<Recovery | null>
   /** Free memory of its device in bytes, null if unknown. If undefined, the system's figure applies. */

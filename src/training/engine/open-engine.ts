@@ -5,7 +5,7 @@ import { UserError } from '../../base/user-error.js'
 import type { IdleGpu, TrainerSetup } from '../../protocol/ports/trainer.js'
 import { type Devices, requirePython } from '../external/launches.js'
 import { usesTransformers } from '../model/families/families.js'
-import type { Int8File, Model } from '../model/model.js'
+import type { Model } from '../model/model.js'
 import type { InnerOptions } from '../model/muon.js'
 import { familyCheck, type MakeEngine, selfCheck } from './checks/self-check.js'
 import { isLargeModel, LARGE_PRODUCT, stepTime } from './checks/trial.js'
@@ -438,14 +438,14 @@ export async function openPlanned(
   const second = hasSecond && {
     beside: { ...beside, validation: await validationBytes(model, Math.min(batch, microBatch)) },
   }
-  const open = (file?: Int8File) =>
+  const open = ({ int8: file, trainsInInt8 }: Pick<Model, 'int8' | 'trainsInInt8'> = {}) =>
     planned(
       async ({ microBatch, recomputes, int8 }) => ({
         footprints: async () =>
           footprintsOf(name, { model: { ...model, int8: file }, options }, free !== undefined),
         ...(await chosen.open({
           ...work,
-          model: { ...model, recomputes, int8: int8 || onlyReads ? file : undefined },
+          model: { ...model, recomputes, trainsInInt8, int8: int8 || onlyReads ? file : undefined },
           microBatch,
         })),
       }),
@@ -453,6 +453,6 @@ export async function openPlanned(
       machine,
     )
   return work.int8 && name === 'onnx-cpu'
-    ? openWithInt8({ model, threads: choice.threads, onlyReads }, open, checks)
+    ? openWithInt8({ model, threads: choice.threads, batch, onlyReads }, open, checks)
     : open()
 }

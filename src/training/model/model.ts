@@ -56,6 +56,8 @@ export interface Model<Given = Parameters> extends Architecture {
   readonly base?: Base
   /** The base's matrices in int8, if the CPU trains and generates with them. */
   readonly int8?: Int8File
+  /** Whether the CPU rounds the factors of its gradient's products to int8. Only for a model without a base. */
+  readonly trainsInInt8?: boolean
   /** Whether the gradient computes the inside of each block again, which saves memory and takes longer. */
   readonly recomputes?: boolean
   /** Approximate multiplications and additions per row in a training step. */

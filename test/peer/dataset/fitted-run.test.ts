@@ -22,6 +22,7 @@ import type { Report } from '../../../src/protocol/core/reports.js'
 import { sequencesIn } from '../../../src/protocol/inner/conversations.js'
 import type { CorpusSummary } from '../../../src/protocol/ports/corpus-summary.js'
 import { fitToWorkers } from '../../../src/protocol/recipe/fitting.js'
+import { adapterSchema } from '../../../src/protocol/swarmfile/adapter-schema.js'
 import { withValues } from '../../../src/protocol/swarmfile/fitted.js'
 import { genesisText, parseGenesis } from '../../../src/protocol/swarmfile/genesis.js'
 import { withFiles } from '../../data/files.js'
@@ -59,14 +60,19 @@ describe('A new run', () => {
     assert.deepEqual(look.warnings, [])
   })
 
-  it('lets a machine use int8 only if its genesis allows that and the machine has not turned it off', async () => {
+  it('lets a machine use int8 unless it has turned that off, or the genesis does not allow it for its base', async () => {
     const { genesis, dataset } = await founded(chats(20))
     const own = { engine: 'auto', device: null, threads: 1, slowdown: 1, microBatch: null }
-    const uses = (allowsInt8: true | undefined, int8: 'auto' | 'off' | null) =>
-      trainerSetup({ ...genesis, allowsInt8 }, dataset, runFigures(genesis, dataset), { ...own, int8 }).int8
+    const adapted = { ...genesis.run, adapter: adapterSchema.parse({}) }
+    const uses = (run: typeof genesis.run, allowsInt8: true | undefined, int8: 'auto' | 'off' | null) =>
+      trainerSetup({ run, allowsInt8 }, dataset, runFigures(genesis, dataset), { ...own, int8 }).int8
     assert.deepEqual(
-      [uses(true, null), uses(true, 'off'), uses(undefined, 'auto')],
+      [uses(adapted, true, null), uses(adapted, true, 'off'), uses(adapted, undefined, 'auto')],
       [true, undefined, undefined],
+    )
+    assert.deepEqual(
+      [uses(genesis.run, undefined, null), uses(genesis.run, undefined, 'off')],
+      [true, undefined],
     )
   })
 

@@ -200,14 +200,17 @@ describe('Int8 products', () => {
     const planFor = (available: number) => bestPlan(footprints, { rows: 1, microBatch: 1 }, available)
     const [roomy, tight] = [await planFor(2e9), await planFor(1e9)]
     assert.deepEqual([roomy.int8, tight.int8, tight.recomputes], [1e9, undefined, undefined])
-    const { reason } = await openWithInt8({ model, threads: 1 }, async () => exact, passing)
+    const { reason } = await openWithInt8({ model, threads: 1, batch: 1 }, async () => exact, passing)
     assert.match(reason, /^no int8: there is no room in memory/)
   })
 
   it('are refused, with the reason, if a check fails', async () => {
     const reasonWith = async (checks: Partial<typeof int8Checks>) => {
-      const make = async (file?: Int8File) => (file ? fast : exact)
-      const { int8, reason } = await openWithInt8({ model, threads: 1 }, make, { ...passing, ...checks })
+      const make = async (given?: Pick<Model, 'int8'>) => (given?.int8 ? fast : exact)
+      const { int8, reason } = await openWithInt8({ model, threads: 1, batch: 1 }, make, {
+        ...passing,
+        ...checks,
+      })
       assert.equal(int8, undefined)
       return reason
     }
@@ -220,10 +223,10 @@ describe('Int8 products', () => {
   })
 
   it("are timed with the run's threads", async () => {
-    const make = async (file?: Int8File) => (file ? fast : exact)
+    const make = async (given?: Pick<Model, 'int8'>) => (given?.int8 ? fast : exact)
     const checks = { ...passing, measureSpeedup: async (threads: number) => threads / 2 }
-    assert.equal((await openWithInt8({ model, threads: 1 }, make, checks)).int8, undefined)
-    assert.equal((await openWithInt8({ model, threads: 4 }, make, checks)).int8, fast.int8)
+    assert.equal((await openWithInt8({ model, threads: 1, batch: 1 }, make, checks)).int8, undefined)
+    assert.equal((await openWithInt8({ model, threads: 4, batch: 1 }, make, checks)).int8, fast.int8)
   })
 
   it('use the widest range that does not saturate', async () => {

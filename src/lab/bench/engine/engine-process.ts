@@ -6,7 +6,7 @@ import { UserError } from '../../../base/user-error.js'
 import { innerSchema } from '../../../protocol/swarmfile/inner-schema.js'
 import { syntheticTokens } from '../../../training/engine/checks/self-check.js'
 import { type Engine, isFiniteStep, type TrainingSession } from '../../../training/engine/engine.js'
-import { openEngine } from '../../../training/engine/open-engine.js'
+import { openPlanned } from '../../../training/engine/open-engine.js'
 import type { Model } from '../../../training/model/model.js'
 import { serve } from '../serve.js'
 import { modelOfSize } from './size-model.js'
@@ -16,7 +16,7 @@ const LEARNING_RATE = 3e-4
 await serve(async () => {
   const { choice, batch, ...size } = readArguments()
   const model = modelOfSize(size)
-  const engine = await openEngine(choice, { model, options: innerSchema.parse({}), batch })
+  const engine = await openPlanned(choice, { model, options: innerSchema.parse({}), batch, int8: true })
   let session: TrainingSession | null = null
   return {
     ready: { engine: engine.name, reason: engine.reason, threads: engine.threads },

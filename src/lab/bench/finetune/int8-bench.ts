@@ -1,4 +1,5 @@
 // Takes the same steps of a fine-tune in float32 and in int8, in turns, and compares their times and gradients.
+import { cosineSimilarity } from '../../../base/statistics.js'
 import { UserError } from '../../../base/user-error.js'
 import { copyOf } from '../../../base/vectors.js'
 import { initialParameters, warmStartOf } from '../../../peer/checkpoints/warm-start.js'
@@ -80,7 +81,7 @@ export async function measureInt8(
       say(step === 0 ? 'warming up ...' : `step ${step} of ${steps} ...`)
       const { gradient: a, ...float32 } = await takeStep(exact, theta, step)
       const { gradient: b, ...int8 } = await takeStep(fast, theta, step)
-      if (step > 0) rows.push({ step, float32, int8, cosine: dot(a, b) / Math.sqrt(dot(a, a) * dot(b, b)) })
+      if (step > 0) rows.push({ step, float32, int8, cosine: cosineSimilarity(a, b) })
     }
     const machine = thisMachine({ onnxruntime: packageVersion('onnxruntime-node'), torch: null })
     if (!profile) return { bench: 'int8', machine, rows }
@@ -117,6 +118,3 @@ async function takeStep(trainer: Trainer, theta: Float32Array, position: number)
   })
   return { seconds, loss: meanLoss, gradient: await copyOf(inner.m) }
 }
-
-const dot = (a: Float32Array, b: Float32Array): number =>
-  a.reduce((total, value, i) => total + value * b[i], 0)

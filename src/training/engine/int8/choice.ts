@@ -1,7 +1,7 @@
-// Decides whether this machine multiplies by a base in int8, and says why.
+// Decides whether this machine multiplies in int8, by a base or by the weights that it trains, and says why.
 
 import { gigabytes } from '../../../base/gigabytes.js'
-import type { Int8File, Model } from '../../model/model.js'
+import type { Model } from '../../model/model.js'
 import type { Engine } from '../engine.js'
 import { availableMemory } from '../memory/available-memory.js'
 import { divergenceOf, ensureWritten, int8FileOf, isWritten } from './int8-file.js'
@@ -17,8 +17,12 @@ const MIN_SPEEDUP = 1.1
 /** The largest accepted KL divergence from the base, in nats per token. It is several times that of SmolLM2. */
 const MAX_DIVERGENCE = 0.02
 
-function isLargeEnough({ base, frozen = 0 }: Model): boolean {
-  if (base === undefined || frozen < MIN_WEIGHTS) return false
+/** Trained weights are rounded in every step. With less than this, a step would not be 1.3 times as fast. */
+const MIN_TRAINED = { width: 256, tokens: 1024, speedup: 1.5 }
+
+function isLargeEnough({ base, decoder, frozen = 0 }: Model): boolean {
+  if (base === undefined) return (decoder?.config.width ?? 0) >= MIN_TRAINED.width
+  if (frozen < MIN_WEIGHTS) return false
   return [...int8Layout(base).groups.values()].every(({ inputs }) => inputs >= MIN_WIDTH)
 }
 
@@ -28,22 +32,33 @@ export const int8Checks = { isLargeEnough, exactRange, measureSpeedup, productSp
 interface Int8Work {
   readonly model: Model
   readonly threads: number
+  /** Rows in a step. */
+  readonly batch: number
   readonly onlyReads?: boolean
 }
 
-/** @param open makes the engine, with the file if one is given and the memory plan has room for it */
+const noted = (engine: Engine, note: string): Engine => ({
+  ...engine,
+  reason: `${note}; ${engine.reason}`,
+  remarks: [note, ...(engine.remarks ?? [])],
+})
+
+/** @param open makes the engine, with a file only if the memory plan has room for it */
 export async function openWithInt8(
-  { model, threads, onlyReads }: Int8Work,
-  open: (file?: Int8File) => Promise<Engine>,
+  { model, threads, batch, onlyReads }: Int8Work,
+  open: (given?: Pick<Model, 'int8' | 'trainsInInt8'>) => Promise<Engine>,
   checks = int8Checks,
 ): Promise<Engine> {
   const { base } = model
-  if (base === undefined || !checks.isLargeEnough(model)) return open()
-  const noted = (engine: Engine, note: string): Engine => ({
-    ...engine,
-    reason: `${note}; ${engine.reason}`,
-    remarks: [note, ...(engine.remarks ?? [])],
-  })
+  if (!checks.isLargeEnough(model)) return open()
+  if (base === undefined) {
+    const gains =
+      !onlyReads &&
+      batch * model.predictions >= MIN_TRAINED.tokens &&
+      (await checks.exactRange()) === 'full' &&
+      (await checks.measureSpeedup(threads, MIN_TRAINED.speedup)) >= MIN_TRAINED.speedup
+    return gains ? noted(await open({ trainsInInt8: true }), 'int8 products') : open()
+  }
   const without = async (why: string, engine?: Engine) => noted(engine ?? (await open()), `no int8: ${why}`)
   try {
     const range = await checks.exactRange()
@@ -55,7 +70,7 @@ export async function openWithInt8(
     if (onlyReads && availableMemory() < file.bytes / 2) return open()
     if (!onlyReads && (await checks.measureSpeedup(threads, MIN_SPEEDUP)) < MIN_SPEEDUP)
       return without('float32 is about as fast or faster here')
-    const engine = await open(file)
+    const engine = await open({ int8: file })
     if (engine.int8 === undefined)
       return without(`there is no room in memory for its matrices of ${gigabytes(file.bytes)}`, engine)
     await ensureWritten(model, file, threads)

@@ -41,21 +41,29 @@ function hadamard({ graph }: Recording, size: number): Value {
 export function quantizeTokens(record: Recording, x: Value, block: number): Quantized {
   const [N, K] = x.shape
   const blocks = record.reshape(x, [(N * K) / block, block])
-  const rotated = record.reshape(
-    record.one('MatMul', [blocks, hadamard(record, block)], blocks.shape),
-    x.shape,
-  )
+  const rotated = record.one('MatMul', [blocks, hadamard(record, block)], blocks.shape)
+  return quantizeRows(record, record.reshape(rotated, x.shape))
+}
+
+/** Rounds x [N, K] to unsigned integers, with a scale for each row. */
+export function quantizeRows(record: Recording, x: Value): Quantized {
+  const scales = scalesAlong(record, x, 1)
+  const zeros = record.graph.uniform(ZERO_POINT, { type: 'uint8', shape: scales.shape })
+  return {
+    levels: record.one('QuantizeLinear', [x, scales, zeros], x.shape, { axis: 0 }, 'uint8'),
+    scales: record.reshape(scales, [x.shape[0], 1]),
+  }
+}
+
+/** The scales at which the largest magnitudes along an axis of a matrix get the highest level. */
+export function scalesAlong(record: Recording, x: Value, axis: number): Value {
+  const shape = x.shape.toSpliced(axis, 1)
   // Two reductions are faster than writing all magnitudes for one.
   const [max, min] = ['ReduceMax', 'ReduceMin'].map((operator) =>
-    record.one(operator, [rotated, record.int64([1])], [N], { keepdims: 0 }),
+    record.one(operator, [x, record.int64([axis])], shape, { keepdims: 0 }),
   )
-  const largest = record.one('Max', [max, record.unary('Neg', min), record.scalar(TINY)], [N])
-  const scales = record.binary('Div', largest, record.scalar(MAX_LEVEL))
-  const zeros = record.graph.uniform(ZERO_POINT, { type: 'uint8', shape: [N] })
-  return {
-    levels: record.one('QuantizeLinear', [rotated, scales, zeros], x.shape, { axis: 0 }, 'uint8'),
-    scales: record.reshape(scales, [N, 1]),
-  }
+  const largest = record.one('Max', [max, record.unary('Neg', min), record.scalar(TINY)], shape)
+  return record.binary('Div', largest, record.scalar(MAX_LEVEL))
 }
 
 /** x W in float32, [N, M]. W is [K, M], or [P, K, M / P] in P panels. */

@@ -43,6 +43,9 @@ export async function hostEngine(
       const buffers = free.pop() ?? new FlatBuffers(model.layout, count, cuts)
       return new HostTraining(programs, options, buffers, (given) => free.push(given), theta, inner)
     },
+    listen: (warn) => {
+      programs.warn = warn
+    },
     stateOf: (session) => (session as HostTraining).state,
     infer: (theta) => new HostInference(programs, theta),
     readBase: (lanes, slots, shared) =>

@@ -3,8 +3,10 @@
 import type { Tensor } from 'onnxruntime-node'
 import type { Model } from '../../model/model.js'
 import type { MuonPart } from '../../model/muon.js'
+import { checkedGradient } from '../int8/checked-gradient.js'
 import { withInt8 } from '../int8/int8-model.js'
 import { withVectorProducts } from '../int8/single-token.js'
+import { withInt8Products } from '../int8/trained-products.js'
 import type { Graph } from '../trace/graph.js'
 import { SIZES } from '../trace/resizable.js'
 import type { HostAddition } from '../trace/scatter.js'
@@ -55,6 +57,7 @@ export class HostPrograms {
   readonly #others = new Map<string, Promise<HostProgram>>()
   /** The model as it is trained and generates: in int8, if it has such a file. */
   readonly trained: Model
+  warn: (message: string) => void = () => {}
 
   constructor(
     readonly runtime: Runtime,
@@ -71,13 +74,17 @@ export class HostPrograms {
     return cached(this.#gradients, rows, async () => {
       const { trained: model, runtime } = this
       const trimmed = model.base && model.packed && (await traceTrimmedGradient(model, model.packed, rows))
-      const { graph, additions } = lowerForCpu(trimmed?.graph ?? (await traceGradient(model, rows)))
+      const traced = trimmed?.graph ?? (await traceGradient(model, rows))
+      const { graph, additions } = lowerForCpu(traced)
       const sizesFor = trimmed?.sizesFor
       const feedsFor = (tokens: Int32Array): Tensors => ({
         tokens: tensorFor(runtime, graph, 'tokens', tokens),
         ...(sizesFor && { [SIZES]: tensorFor(runtime, graph, SIZES, sizesFor(tokens)) }),
       })
-      return { run: await compileInPlace(graph, onCpu(this.threads)), graph, additions, feedsFor }
+      const compiler = (of: Graph) => () => compileInPlace(of, onCpu(this.threads))
+      if (!model.trainsInInt8) return { run: await compiler(graph)(), graph, additions, feedsFor }
+      const both = { float32: compiler(graph), int8: compiler(lowerForCpu(withInt8Products(traced)).graph) }
+      return { run: await checkedGradient(both, (message) => this.warn(message)), graph, additions, feedsFor }
     })
   }
   directions(part: MuonPart): Promise<WritingProgram> {
