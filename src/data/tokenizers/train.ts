@@ -17,6 +17,7 @@ interface Word {
 /** Two tokens, encoded as one number. */
 type Pair = number
 const pairOf = (left: number, right: number): Pair => left * 2 ** 16 + right
+const tokensOf = (pair: Pair) => [Math.floor(pair / 2 ** 16), pair % 2 ** 16] as const
 
 interface Candidate {
   readonly pair: Pair
@@ -40,7 +41,7 @@ export async function trainBpe(
   while (tokens.length < size - 1) {
     const pair = pairs.mostFrequent()
     if (pair === null) break
-    const token = [...tokens[Math.floor(pair / 2 ** 16)], ...tokens[pair % 2 ** 16]]
+    const token = tokensOf(pair).flatMap((half) => tokens[half])
     // Two pairs with the same bytes become the same token.
     const id = ids.get(token.join()) ?? tokens.push(token) - 1
     ids.set(token.join(), id)
@@ -63,64 +64,62 @@ async function wordsOf(texts: Iterable<string>): Promise<Word[]> {
   return Array.from(counts, ([word, count]) => ({ tokens: Array.from(encoder.encode(word)), count }))
 }
 
-/** Counts each pair of neighbours, and tracks the words that contain it. */
+/** Counts each pair of neighbours, and tracks the words that contain it or once did. */
 class Pairs {
-  readonly #counts = new Map<Pair, number>()
-  readonly #words = new Map<Pair, Set<Word>>()
+  readonly #all = new Map<Pair, { count: number; readonly words: Word[] }>()
   /** Pairs by their count when it last grew. An outdated entry is put back with its current count. */
-  readonly #queue: TinyQueue<Candidate>
+  readonly #queue = new TinyQueue<Candidate>([], (a, b) => b.count - a.count || a.pair - b.pair)
+  /** The pairs whose counts have grown since they were queued. */
+  readonly #grown = new Set<Pair>()
 
   constructor(words: readonly Word[]) {
-    for (const word of words) this.#count(word, 1)
-    const candidates = Array.from(this.#counts, ([pair, count]) => ({ pair, count }))
-    this.#queue = new TinyQueue(candidates, (a, b) => b.count - a.count || a.pair - b.pair)
+    for (const word of words)
+      for (let i = 1; i < word.tokens.length; i++) this.#count(word, word.tokens[i - 1], word.tokens[i], 1)
   }
 
   /** Takes the most frequent pair from the queue; null if no pair occurs twice. */
   mostFrequent(): Pair | null {
+    const countOf = (pair: Pair) => this.#all.get(pair)?.count ?? 0
+    for (const pair of this.#grown) this.#queue.push({ pair, count: countOf(pair) })
+    this.#grown.clear()
     for (let next = this.#queue.pop(); next !== undefined; next = this.#queue.pop()) {
-      const count = this.#counts.get(next.pair) ?? 0
+      const count = countOf(next.pair)
       if (count === next.count) return count > 1 ? next.pair : null
       if (count > 0 && count < next.count) this.#queue.push({ pair: next.pair, count })
     }
     return null
   }
 
-  /** Replaces a pair with a token everywhere. */
+  /** Replaces a pair with a token everywhere, from left to right. Only the pairs beside it change their counts. */
   merge(pair: Pair, token: number): void {
-    const grown = new Set<Pair>()
-    for (const word of this.#words.get(pair) ?? []) {
-      this.#count(word, -1)
-      replace(word.tokens, pair, token)
-      for (const changed of this.#count(word, 1)) if (isOf(changed, token)) grown.add(changed)
+    const [left, right] = tokensOf(pair)
+    for (const word of this.#all.get(pair)!.words) {
+      const { tokens } = word
+      let length = 0
+      for (let i = 0; i < tokens.length; i++) {
+        const isPair = tokens[i] === left && tokens[i + 1] === right
+        if (isPair && length > 0) {
+          this.#count(word, tokens[length - 1], left, -1)
+          this.#count(word, tokens[length - 1], token, 1)
+        }
+        if (isPair && i + 2 < tokens.length) {
+          this.#count(word, right, tokens[i + 2], -1)
+          this.#count(word, token, tokens[i + 2], 1)
+        }
+        tokens[length++] = isPair ? token : tokens[i]
+        if (isPair) i++
+      }
+      tokens.length = length
     }
-    this.#words.delete(pair)
-    this.#counts.delete(pair)
-    for (const changed of grown) this.#queue.push({ pair: changed, count: this.#counts.get(changed)! })
+    this.#all.delete(pair)
   }
 
-  /** Adds or subtracts the pairs of a word. @returns those pairs */
-  #count(word: Word, sign: 1 | -1): Pair[] {
-    return word.tokens.slice(1).map((right, i) => {
-      const pair = pairOf(word.tokens[i], right)
-      this.#counts.set(pair, (this.#counts.get(pair) ?? 0) + sign * word.count)
-      const words = this.#words.get(pair) ?? new Set()
-      if (sign > 0) this.#words.set(pair, words.add(word))
-      return pair
-    })
+  #count(word: Word, left: number, right: number, sign: 1 | -1): void {
+    const pair = pairOf(left, right)
+    const known = this.#all.getOrInsertComputed(pair, () => ({ count: 0, words: [] }))
+    known.count += sign * word.count
+    if (sign < 0) return
+    if (known.words.at(-1) !== word) known.words.push(word)
+    this.#grown.add(pair)
   }
-}
-
-const isOf = (pair: Pair, token: number): boolean =>
-  Math.floor(pair / 2 ** 16) === token || pair % 2 ** 16 === token
-
-/** Replaces each occurrence of a pair with a token, from left to right and in place. */
-function replace(tokens: number[], pair: Pair, token: number): void {
-  let length = 0
-  for (let i = 0; i < tokens.length; i++) {
-    const isPair = i + 1 < tokens.length && pairOf(tokens[i], tokens[i + 1]) === pair
-    tokens[length++] = isPair ? token : tokens[i]
-    if (isPair) i++
-  }
-  tokens.length = length
 }
