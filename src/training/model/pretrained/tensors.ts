@@ -63,9 +63,7 @@ export function toPretrained(theta: Float32Array, decoder: Decoder): NamedTensor
     const size = elements(shape)
     if (!transposed) return { name, shape, data: values.subarray(firstColumn, firstColumn + size) }
     const data = new Float32Array(size)
-    eachTransposed(counterpart, (theirs, own) => {
-      data[theirs] = values[own]
-    })
+    transposeInto(data, shape[1], values.subarray(firstColumn), ours.shape[1], shape.toReversed())
     return { name, shape, data }
   })
 }
@@ -124,12 +122,9 @@ export async function fromPretrained(
     const { name, shape, ours, firstColumn, transposed } = counterpart
     const tensor = { ...given.get(name)!, shape }
     const values = viewOf(theta, ours)
-    if (transposed) {
-      const data = await whole(tensor)
-      eachTransposed(counterpart, (theirs, own) => {
-        values[own] = data[theirs]
-      })
-    } else
+    if (transposed)
+      transposeInto(values.subarray(firstColumn), ours.shape[1], await whole(tensor), shape[1], shape)
+    else
       for (const [begin, end] of slicesOf(tensor))
         values.set(await tensor.read(begin, end), firstColumn + begin)
   }
@@ -152,12 +147,21 @@ const byBareName = (tensors: readonly LazyTensor[], { prefix }: Names): Map<stri
       }),
   )
 
-/** Calls back with every index of theirs, [column, row], and the matching one of ours, [row, column]. */
-function eachTransposed(
-  { shape: [columns, rows], ours, firstColumn }: Counterpart,
-  visit: (theirs: number, own: number) => void,
+/** Rows that are read side by side, so that whole lines of the cache are written. */
+const STRIP = 16
+
+/** Either matrix may be some columns of a wider one. */
+function transposeInto(
+  target: Float32Array,
+  targetWidth: number,
+  source: Float32Array,
+  sourceWidth: number,
+  [rows, columns]: readonly number[],
 ): void {
-  const width = ours.shape[1]
-  for (let column = 0; column < columns; column++)
-    for (let row = 0; row < rows; row++) visit(column * rows + row, row * width + firstColumn + column)
+  for (let first = 0; first < rows; first += STRIP) {
+    const end = Math.min(rows, first + STRIP)
+    for (let column = 0; column < columns; column++)
+      for (let row = first; row < end; row++)
+        target[column * targetWidth + row] = source[row * sourceWidth + column]
+  }
 }
