@@ -1,4 +1,4 @@
-// The recipe's table, with a row for each kind of training. The constants are empirical: see docs/limits.md.
+// The recipe's table, with a row for each kind of training. The constants are empirical: see docs/reference/recipe.md.
 
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import { whitensAdapters } from './choices.js'

@@ -175,7 +175,10 @@ const datasets: Readonly<Record<string, Dataset>> = {
 }
 
 describe('A published dataset', () => {
-  const manual = readFileSync(new URL('../../../../docs/data.md', import.meta.url), 'utf8').split('\n')
+  const manual = readFileSync(
+    new URL('../../../../docs/reference/datasets.md', import.meta.url),
+    'utf8',
+  ).split('\n')
 
   for (const [name, { rows, features, learned, leftOut }] of Object.entries(datasets))
     it(`is read as meant: ${name}`, async () => {

@@ -101,7 +101,7 @@ describe('A default fine-tune', function () {
       assert.ok(general >= 0.9, 'it has forgotten too much')
     })
 
-  // A model-written FAQ, whose 30 answers follow no template. The model forgets more there, as docs/limits.md says.
+  // A model-written FAQ, whose 30 answers follow no template. The model forgets more there, as docs/measurements.md says.
   it('learns the questions of a museum', async () => {
     const read = (path: string | URL) => readFileSync(path, 'utf8')
     const [train, test] = ['chats', 'test'].map((name) =>
