@@ -4,8 +4,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { withPreviousEvents } from '../../src/cli/supervisor/previous-events.js'
+import { type TimeSpent, timeUses } from '../../src/protocol/wire/time-spent.js'
 import { unseenSwarm } from '../../src/views/state/swarm-state.js'
-import { runRecords } from '../views/records.js'
+import { at, runRecords } from '../views/records.js'
 
 describe('Earlier events', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-events-'))
@@ -27,5 +28,15 @@ describe('Earlier events', () => {
       { version: 6, loss: 3.25 },
     ])
     assert.equal(state.startedMs, null)
+  })
+
+  it('keep the time that machines spent in earlier starts', async () => {
+    const ms = Object.fromEntries(timeUses.map((use) => [use, 10])) as TimeSpent
+    const machines = [{ name: 'anser', start: 1, ms }]
+    writeFileSync(
+      join(folder, 'events.jsonl'),
+      JSON.stringify(at(1, 'anser', { type: 'time-spent', machines })),
+    )
+    assert.deepEqual((await withPreviousEvents(unseenSwarm(), folder)).timeSpent, machines)
   })
 })

@@ -12,7 +12,7 @@ import { stretchesAfter, timedTypes } from '../../views/state/run-time.js'
 import { type SwarmState, unseenSwarm } from '../../views/state/swarm-state.js'
 
 // The record types that matter across sessions. Matching them as text avoids parsing every step of a long run.
-const lastingTypes = ['applied', 'validated', 'best', 'answers', 'changed']
+const lastingTypes = ['applied', 'validated', 'best', 'answers', 'changed', 'time-spent']
 const lasting = new RegExp(`"type":"(${[...lastingTypes, ...timedTypes].join('|')})"`)
 
 const afterEarlier = (state: SwarmState, record: EventRecord): SwarmState =>
