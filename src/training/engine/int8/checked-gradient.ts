@@ -2,7 +2,6 @@
 // as a model trains, and those of published models have them from the start.
 
 import { cosineSimilarity, mean } from '../../../base/statistics.js'
-import type { Tensors } from '../onnx/host-programs.js'
 import type { compileInPlace, InPlaceProgram } from '../onnx/runtime.js'
 
 type Compile = () => ReturnType<typeof compileInPlace>
@@ -40,7 +39,7 @@ export async function checkedGradient(
   }
 }
 
-function samplesOf(outputs: Tensors): number[][] {
+function samplesOf(outputs: Parameters<InPlaceProgram>[1]): number[][] {
   const matrices = Object.values(outputs).filter(({ dims, type }) => dims.length === 2 && type === 'float32')
   // Multiples of the golden ratio reach all rows and columns, whatever the shape.
   const places = Array.from({ length: SAMPLED }, (_, at) => (at * 0.6180339887498949) % 1)
