@@ -40,7 +40,7 @@ async function planned(args: readonly string[]): Promise<LaunchPlan> {
 /** These choose the situation itself, or concern only the command that supervises the peers, and have tests of their own. */
 const ofSupervisor = [
   ...['--resume', '--new-data', '--offer', '--out', '--hosts', '--in-lab'],
-  ...['--json', '--web', '--web-at', '--link-at'],
+  ...['--json', '--web', '--no-web', '--web-at', '--link-at'],
 ]
 
 /** In place of examples that need a network or a second option, or that may equal the default. */
