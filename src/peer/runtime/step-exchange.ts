@@ -81,6 +81,7 @@ export class StepExchange {
   #entries: Record<string, string> = {}
   #staysOnDevice = false
   #meetingMs = 0
+  #isBlocked = false
   /** Set once the engines have formed a group. */
   #backend?: GroupBackend
   /** When the trainer began its latest step in that group, and how long the one before took. */
@@ -156,6 +157,7 @@ export class StepExchange {
     const limitMs = Math.min(maxMeetingMs, this.round.deadlineMs / 2)
     if (this.goesOn && (await groups!.form({ team, offers, limitMs, relay }))) this.#backend = offer!.backend
     else this.#break()
+    this.#isBlocked = offer !== undefined && groups!.isBlockedFor(this.#members)
     this.#meetingMs = this.parts.world.now() - this.#beganAt
   }
 
@@ -253,6 +255,7 @@ export class StepExchange {
       ms,
       ...(this.#meetingMs > 0 && { meetingMs: this.#meetingMs }),
       ...(this.#backend && { backend: this.#backend }),
+      ...(this.#isBlocked && { isBlocked: true }),
       ...(this.#done < this.#step && { isBroken: true }),
       ...(!this.hasRoom && { lacksMemory: true }),
       ...(corrupt.size > 0 && { corrupt: [...corrupt] }),

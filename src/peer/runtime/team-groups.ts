@@ -45,12 +45,16 @@ export class TeamGroups {
   offerTo(members: readonly PeerId[]): GroupOffer | undefined {
     const { group } = this.parts.trainer.info
     const address = this.parts.addressTowards(members.filter((id) => id !== this.self))
-    const blocked = this.#blocked?.members === members.join() ? this.#blocked : null
-    if (group === undefined || address === null || (blocked && this.parts.now() < blocked.at + blocked.forMs))
-      return
+    if (group === undefined || address === null || this.isBlockedFor(members)) return
     this.#address = address
     const formed = this.#formed?.members === members.join() && { formedBy: this.#formed.by }
     return { ...group, proof: this.parts.proofOf(this.self), ...formed }
+  }
+
+  /** Whether these members could not connect, and it is too early to try again. */
+  isBlockedFor(members: readonly PeerId[]): boolean {
+    const blocked = this.#blocked
+    return blocked?.members === members.join() && this.parts.now() < blocked.at + blocked.forMs
   }
 
   /** Whether these offers make a group. All members see the same offers, so they agree. */

@@ -39,6 +39,8 @@ export const sharingReportSchema = z.strictObject({
   meetingMs: ms.optional(),
   /** Set if the engines added up the gradients in a group. */
   backend: z.enum(groupBackends).optional(),
+  /** Set if they could not connect. For a while, the next rounds then use skein's own connections. */
+  isBlocked: z.literal(true).optional(),
   /** Set if it finished the round alone, because somebody was late or gone. */
   isBroken: z.literal(true).optional(),
   /** Set if it took no part, because it has too little memory. */

@@ -117,7 +117,10 @@ describe("The group of a team's engines", () => {
     const triedAt: number[] = []
     for (const minutes of [0, 0.5, 1, 4, 5, 20, 21]) {
       clock.skipTo(60_000 * minutes)
-      if ((await begin()).every(({ average }) => average === undefined)) triedAt.push(minutes)
+      const members = await begin()
+      const isTried = members.every(({ average }) => average === undefined)
+      if (isTried) triedAt.push(minutes)
+      for (const { exchange } of members) assert.equal(exchange.end().isBlocked ?? false, isTried)
     }
     assert.deepEqual(triedAt, [0, 1, 5, 21])
     assert.equal(seen.warnings.length, 2)

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { quietNetwork } from '../../../src/lab/simulator/network.js'
 import type { SimulationOptions } from '../../../src/lab/simulator/options.js'
 import { QuadraticTask } from '../../../src/lab/simulator/toy-trainer.js'
+import { StepExchange } from '../../../src/peer/runtime/step-exchange.js'
 import { LinkQueues } from '../../../src/protocol/swarmfile/link-queues.js'
 import { nonsense, withCorruptUpdates } from './nonsense.js'
 import { lab, sites } from './sites.js'
@@ -140,6 +141,22 @@ describe('Shared steps', () => {
       Object.assign(swarm.peer(name), { device: { ...swarm.peer(name).device, secondsPerStep } })
     await swarm.run(45_000)
     assert.deepEqual([choices(), shareOf('peer-0'), shareOf('peer-2')], [['shared,shared'], 0.5, 1])
+  })
+
+  it('are given up if a team does not get together, unless a firewall has blocked only its group', async () => {
+    const { end } = StepExchange.prototype
+    const choicesAfter = async (failure: { readonly isBlocked?: true }) => {
+      let reports = 0
+      StepExchange.prototype.end = function () {
+        const report = end.call(this)
+        return reports++ < 4 ? { steps: 0, ms: 0, ...failure } : report
+      }
+      const { choices, finished } = cluster({}, { devices: equalDevices(2) })
+      await finished().finally(() => Object.assign(StepExchange.prototype, { end }))
+      return choices()
+    }
+    assert.equal((await choicesAfter({}))[1], 'slow-network')
+    assert.deepEqual(await choicesAfter({ isBlocked: true }), ['shared'])
   })
 
   it('are given up at once if a machine lacks the memory, which is named once', async () => {

@@ -52,8 +52,9 @@ export function reviewSharedRound(ctx: StepContext, team: readonly JudgedPart[])
   const faulty = judgeFaults(ctx, cluster, corruptIn(team, parts), dissenters)
   if (faulty.length > 0) return pauseFor('corrupt', faulty)
   const division = divisionOf(members, setup)
-  // The others have waited in vain for a member that is lost.
-  if (division === null || parts.length < parts[0].round.sharing!.members.length)
+  // Waiting in vain for a lost member, or for a group behind a firewall, says nothing about the next exchange.
+  const isIncomplete = parts.length < parts[0].round.sharing!.members.length
+  if (division === null || isIncomplete || parts.some(({ part }) => part.shared!.isBlocked))
     return remember({ ...known, dissenters })
   const { isTooSlow, exchangesMs } = judgeSpeed(parts, known, division)
   if (isTooSlow && !setup.run.inner.shareSteps) return pauseFor('slow-network', [], [typicalOf(exchangesMs)])
