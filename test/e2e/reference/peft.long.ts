@@ -41,7 +41,7 @@ describe('For adapters saved by PEFT', function () {
       console.log(`    skipped, no PEFT here: ${reason}`)
       this.skip()
     }
-    process.env.SKEIN_PYTHON = python
+    Object.assign(process.env, { SKEIN_PYTHON: python, SKEIN_TORCH_PRECISION: 'fp32' })
     const given = { ...options, betas: [options.beta1, options.beta2], batches, vocabulary, rate }
     writeFileSync(join(place.folder, 'given.json'), JSON.stringify(given))
     runPython('lora.py', place.folder)

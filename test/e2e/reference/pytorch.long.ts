@@ -113,7 +113,7 @@ describe('For a model saved by transformers', function () {
       console.log(`    skipped, no PyTorch here: ${reason}`)
       this.skip()
     }
-    process.env.SKEIN_PYTHON = python
+    Object.assign(process.env, { SKEIN_PYTHON: python, SKEIN_TORCH_PRECISION: 'fp32' })
     folder = mkdtempSync(join(tmpdir(), 'skein-reference-'))
     const { weightDecay, beta1, beta2, epsilon, clip } = inner
     const options = { learningRates, weightDecay, betas: [beta1, beta2], epsilon, clip }
