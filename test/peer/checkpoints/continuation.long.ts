@@ -22,9 +22,9 @@ describe('Training for longer', () => {
   })
   afterEach(() => nest.close())
 
-  /** Trains with the recipe, and returns the documents that the steps have read. */
+  /** Trains with the recipe, and returns the documents that the applied rounds have read. */
   async function train(name: string, steps: number, changes: Record<string, unknown>, resume = false) {
-    const read: string[] = []
+    const readAt = new Map<string, string[]>()
     const open: OpenTrainer = async (setup, warn) => {
       const fake = await openFakeTrainer(setup, warn)
       const { stream } = setup.tokens
@@ -33,6 +33,7 @@ describe('Training for longer', () => {
       return {
         ...fake,
         train: async (round, onStep) => {
+          const read: string[] = []
           for (let at = round.position; at < round.position + round.steps; at++) {
             const batch =
               (await streamed?.read(round.shard, [2 * at, 2 * at + 1])) ??
@@ -40,6 +41,7 @@ describe('Training for longer', () => {
             for (const row of [batch.subarray(1, 33), batch.subarray(34)])
               read.push(...namesIn(byteTokenizer.decode(row)))
           }
+          readAt.set(`${round.shard} ${round.position}`, read)
           return fake.train(round, onStep)
         },
       }
@@ -49,9 +51,17 @@ describe('Training for longer', () => {
     const swarm = { ...plain, run: withRecipe(plain.run, written) }
     const peer = nest.start({ name, founder: true, swarm, corpus, resume }, undefined, open)
     assert.equal((await peer.ended).kind, 'finished')
-    return { peer, read }
+    return {
+      peer,
+      read: appliedIn(peer).flatMap(({ shard, position }) => readAt.get(`${shard} ${position}`)!),
+    }
   }
-  const ratesOf = (peer: RunningPeer) => peer.of('assigned').map(({ learningRate }) => learningRate)
+  /** A round that has waited too long for its data is given up, and assigned again. */
+  const appliedIn = (peer: RunningPeer) =>
+    peer
+      .of('assigned')
+      .filter((one) => peer.of('applied').some(({ assignment }) => assignment === one.assignment))
+  const ratesOf = (peer: RunningPeer) => appliedIn(peer).map(({ learningRate }) => learningRate)
 
   const datasets = { 'a streamed text': { shards: 2, tokens: 100_000 }, 'a text in memory': { shards: 2 } }
   for (const [what, data] of Object.entries(datasets))
