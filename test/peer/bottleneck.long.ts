@@ -1,5 +1,6 @@
 // Real peers are held back by one thing, and name it.
 import assert from 'node:assert/strict'
+import { existsSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { mock } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -15,8 +16,8 @@ describe('The bottleneck that a swarm names', () => {
   const given = process.env
   let syncMs = 0
   beforeEach(async () => {
-    await nest.open()
     // The real disk of a busy machine would be a second bottleneck.
+    await nest.open(existsSync('/dev/shm') ? '/dev/shm' : undefined)
     syncMs = 0
     const handle = await open(nest.corpus)
     await handle.close()

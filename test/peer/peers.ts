@@ -97,8 +97,8 @@ export class Nest {
   /** @param slowdown the default for all peers; one that waits for others need not train at full speed */
   constructor(private readonly slowdown = 1) {}
 
-  async open(): Promise<void> {
-    this.#folder = await mkdtemp(join(tmpdir(), 'skein-'))
+  async open(parent = tmpdir()): Promise<void> {
+    this.#folder = await mkdtemp(join(parent, 'skein-'))
     this.corpus = await this.write('corpus.txt', text)
   }
 
