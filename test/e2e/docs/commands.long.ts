@@ -45,7 +45,10 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
   [/--python PYTHON/, { needs: 'torchft or TRL, and up to an hour' }],
   [/python (test|peers)\//, { needs: 'a clone, and TRL or minutes' }],
   [/^npm run test:suite -- forgetting/, { needs: 'half an hour, and three published models' }],
-  [/^npm run test:suite -- (vectors|torch-team)/, { needs: 'a quiet machine for a quarter of an hour' }],
+  [
+    /^npm run test:suite -- (vectors|torch-team|pretraining)/,
+    { needs: 'a quiet machine for a quarter of an hour' },
+  ],
   [/npx mocha/, { needs: 'half an hour; test:long runs it with fewer seeds' }],
   [
     /^skein up --resume --out runs\/pretrain|^(skein export|lm_eval|tensorboard) .*runs\/pretrain/,
