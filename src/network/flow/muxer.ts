@@ -13,50 +13,23 @@ const WIDE_BYTES = 16 * 2 ** 20
 export const widen = (stream: Stream): Stream =>
   Object.assign(stream, {
     recvWindow: WIDE_BYTES,
-    maxStreamWindowSize: WIDE_BYTES,
     maxReadBufferLength: WIDE_BYTES,
   })
 
-/** What yamux 8.0.3 has beyond libp2p's interface. */
+/** What yamux 8.0.16 has beyond libp2p's interface. */
 interface Yamux extends StreamMuxer {
   /** Takes a frame with data as a list of byte arrays, and any other frame as one array. */
   send(frame: Parameters<MessageStream['send']>[0]): boolean
   onTransportClosed(): void
-  _newStream(...how: unknown[]): YamuxStream
 }
-
-interface YamuxStream {
-  readonly state: number
-  readonly recvWindow: number
-  /** What is left of that window. */
-  readonly recvWindowCapacity: number
-  sendWindowUpdate(): void
-}
-
-/** The state of a stream that is open at both ends, and not paused. */
-const ESTABLISHED = 3
 
 export const muxer = () => (): StreamMuxerFactory => {
-  const streamOptions = { maxStreamWindowSize: WINDOW_BYTES, maxReadBufferLength: WINDOW_BYTES }
+  // A window grows no larger than the buffer. Yamux closes the connection if a frame exceeds the largest window.
+  const streamOptions = { maxStreamWindowSize: WIDE_BYTES, maxReadBufferLength: WINDOW_BYTES }
   const factory: StreamMuxerFactory = yamux({ streamOptions })()
   const create = factory.createStreamMuxer.bind(factory)
-  factory.createStreamMuxer = (connection) =>
-    guarded(withFewerUpdates(create(connection) as Yamux), connection)
+  factory.createStreamMuxer = (connection) => guarded(create(connection) as Yamux, connection)
   return factory
-}
-
-/** Yamux answers every frame with a window update, which doubles the packets. These wait until a quarter of the window is used. */
-function withFewerUpdates(streams: Yamux): Yamux {
-  const create = streams._newStream.bind(streams)
-  streams._newStream = (...how) => {
-    const stream = create(...how)
-    const update = stream.sendWindowUpdate.bind(stream)
-    stream.sendWindowUpdate = () => {
-      if (stream.state !== ESTABLISHED || stream.recvWindowCapacity < 0.75 * stream.recvWindow) update()
-    }
-    return stream
-  }
-  return streams
 }
 
 /**

@@ -8,26 +8,24 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { isIPv6 } from 'node:net'
 import type { Listener, PeerId, Transport, Upgrader } from '@libp2p/interface'
+import type { IceUdpMuxRequest as StunRequest } from 'node-datachannel'
 import { ServiceThread } from '../../base/node/thread-calls.js'
 import { closeSockets, type OpenSocket } from './open-sockets.js'
 import type { PortService } from './webrtc-port-worker.js'
 
 /** How long an exiting process waits for an idle thread to get a core. */
 const STOP_MS = 10_000
-/** A request's user name also serves as its ICE password (RFC 8445). An invalid one aborts the native library. */
+/** The forms of ICE credentials (RFC 8839, section 5.4). An invalid one aborts the native library. */
+const ICE_USER = /^[A-Za-z\d+/]{4,256}$/
 const ICE_PASSWORD = /^[A-Za-z\d+/]{22,256}$/
-
-interface StunRequest {
-  readonly ufrag: string
-  readonly host: string
-  readonly port: number
-}
+/** In version 2 of WebRTC Direct, the listener's user name is this prefix and the caller's password. */
+const VERSION_2 = 'libp2p+webrtc+v2/'
 
 interface OpenPort {
   readonly host: string
   readonly port: number
   /** The handler of the peer that uses the port. While this is null, the port is idle and ignores requests. */
-  onRequest: ((request: StunRequest) => void) | null
+  onRequest: ((request: StunRequest, localPort: number) => void) | null
 }
 
 /** The thread with a port's listener, and the sockets that this has opened. */
@@ -44,7 +42,15 @@ interface DirectListener extends Listener {
   readonly shutdownController: AbortController
   log(format: string, error: unknown): void
   startUDPMuxServer(host: string, port: number): object
-  incomingConnection(ufrag: string, host: string, port: number, signal: AbortSignal): Promise<void>
+  incomingConnection(
+    localPort: number,
+    localUfrag: string,
+    ufrag: string,
+    password: string,
+    host: string,
+    port: number,
+    signal: AbortSignal,
+  ): Promise<void>
 }
 
 /** Makes libp2p's WebRTC Direct transport borrow its ports instead of opening and closing them. */
@@ -56,7 +62,7 @@ export function withReusedPorts(transport: Transport): Transport {
       peerId: listener.components.peerId,
       owner: listener,
       port,
-      server: borrowPort(host, port, (request) => accept(listener, request)).then((borrowed) => ({
+      server: borrowPort(host, port, accept.bind(null, listener)).then((borrowed) => ({
         address: () => ({ port: borrowed.port }),
         close: () => {
           borrowed.onRequest = null
@@ -68,11 +74,14 @@ export function withReusedPorts(transport: Transport): Transport {
   return transport
 }
 
-function accept(listener: DirectListener, { ufrag, host, port }: StunRequest): void {
-  if (!ICE_PASSWORD.test(ufrag)) return
+function accept(listener: DirectListener, request: StunRequest, localPort: number): void {
+  const { localUfrag, ufrag, host, port } = request
+  // Every other password is the same as its user name.
+  const password = localUfrag.startsWith(VERSION_2) ? localUfrag.slice(VERSION_2.length) : ufrag
+  if (!ICE_USER.test(ufrag) || !ICE_PASSWORD.test(password) || !ICE_PASSWORD.test(localUfrag)) return
   const signal = listener.components.upgrader.createInboundAbortSignal(listener.shutdownController.signal)
   listener
-    .incomingConnection(ufrag, host, port, signal)
+    .incomingConnection(localPort, localUfrag, ufrag, password, host, port, signal)
     .catch((error) => listener.log('cannot accept a connection: %e', error))
     .finally(() => signal.clear())
 }
@@ -86,7 +95,7 @@ async function borrowPort(host: string, port: number, onRequest: OpenPort['onReq
   if (openPorts.size === 0) await silenceLibrary()
   const opened: OpenPort = { host, port: await findFreePort(host, port), onRequest }
   const thread = new ServiceThread<PortService>(new URL('./webrtc-port-worker.js', import.meta.url), {
-    onNotice: (request) => opened.onRequest?.(request as StunRequest),
+    onNotice: (request) => opened.onRequest?.(request as StunRequest, opened.port),
   })
   const sockets = await thread.call('listen', [host, opened.port]).catch(async (error) => {
     await thread.close()

@@ -47,7 +47,7 @@ describe('An exact dial', () => {
   it('fails if a different peer answers', async () => {
     const { node, other } = await pair()
     const wrong = multiaddr(String(other.address).replace(other.id, HIGH))
-    await assert.rejects(dialExactly(node, [wrong], never), /does not match expected remote identity key/)
+    await assert.rejects(dialExactly(node, [wrong], never), /does not match expected remote peer id/)
   })
 
   for (const end of ['its signal aborts', 'its node stops']) {

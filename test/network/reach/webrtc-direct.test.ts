@@ -3,6 +3,9 @@ import assert from 'node:assert/strict'
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
+import { webRTCDirect } from '@libp2p/webrtc'
+import { multiaddr } from '@multiformats/multiaddr'
+import { createLibp2p } from 'libp2p'
 import { generateIdentity } from '../../../src/network/identity.js'
 import { certificateOf } from '../../../src/network/reach/webrtc-certificate.js'
 import { script, start } from '../../cli/processes.js'
@@ -60,6 +63,18 @@ describe('A peer that listens for WebRTC', () => {
       manifest.payload,
     )
     assert.deepEqual(fetched, payload)
+  })
+
+  it('accepts a caller that cannot choose its ICE credentials, as in version 2 of WebRTC Direct', async () => {
+    const called = await startPeer({ listen: ['/ip4/127.0.0.1/udp/0/webrtc-direct'], reach })
+    const transports = [webRTCDirect({ dialerVersion: 2, rtcConfiguration: { iceServers: [] } })]
+    const caller = await createLibp2p({ transports })
+    try {
+      const { remotePeer } = await caller.dial(multiaddr(called.mesh.addresses()[0]))
+      assert.equal(remotePeer.toString(), called.mesh.self)
+    } finally {
+      await caller.stop()
+    }
   })
 
   it('accepts callers on the port of a peer that has closed', async () => {
