@@ -71,28 +71,16 @@ export async function chunkHashesInSlices(content: Uint8Array): Promise<readonly
 
 /** Whether a file has exactly this content. */
 export async function isContentAt(path: string, name: string, bytes: number): Promise<boolean> {
-  let file: FileHandle
-  try {
-    file = await open(path, 'r')
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false
-    throw error
-  }
-  try {
-    return (await file.stat()).size === bytes && (await nameIn(file, bytes)) === name
-  } finally {
-    await file.close()
-  }
+  await using file = await open(path, 'r').catch((error) =>
+    error.code === 'ENOENT' ? null : Promise.reject(error),
+  )
+  return file !== null && (await file.stat()).size === bytes && (await nameIn(file, bytes)) === name
 }
 
 /** The name of a whole file's content. */
 export async function nameOfFile(path: string): Promise<Hash> {
-  const file = await open(path, 'r')
-  try {
-    return await nameIn(file, (await file.stat()).size)
-  } finally {
-    await file.close()
-  }
+  await using file = await open(path, 'r')
+  return await nameIn(file, (await file.stat()).size)
 }
 
 async function nameIn(file: FileHandle, bytes: number): Promise<Hash> {

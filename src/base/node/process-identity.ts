@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { readFileSync, readlinkSync } from 'node:fs'
 import { hostname } from 'node:os'
+import { readText } from './control-groups.js'
 
 const bootId = (): string => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
 
@@ -98,11 +99,7 @@ export function startedMs(pid: number, platform: NodeJS.Platform = process.platf
 
 /** The fields of stat in proc(5) from the third, the state, onwards; null if there is no such file. */
 function statFields(pid: number): readonly string[] | null {
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
-    // Field 2 is the command in parentheses, which may contain spaces and parentheses: count from the last.
-    return stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  } catch {
-    return null
-  }
+  const stat = readText(`/proc/${pid}/stat`)
+  // Field 2 is the command in parentheses, which may contain spaces and parentheses: count from the last.
+  return stat?.slice(stat.lastIndexOf(')') + 2).split(' ') ?? null
 }

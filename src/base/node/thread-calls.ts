@@ -53,9 +53,10 @@ const plainly = (why: string, cause?: Error): Error => cause ?? new Error(`a thr
  * @typeParam Progress what methods report while they run, by their names
  */
 export class ServiceThread<Service, Progress = object> {
+  /** Resolves once the thread has ended, for whatever reason. */
+  readonly exited: Promise<unknown>
   readonly #worker: Worker
   readonly #isNative: boolean
-  readonly #exited: Promise<unknown>
   /** Oldest first, which is the order of the answers. */
   readonly #pending: Pending[] = []
   readonly #atOnce = new Map<number, Pending>()
@@ -89,7 +90,7 @@ export class ServiceThread<Service, Progress = object> {
     })
     this.#worker.on('error', (error: Error) => this.#end(died(error.message, error)))
     this.#worker.on('exit', (code) => this.#end(died(`it exited with code ${code}`, undefined, code)))
-    this.#exited = new Promise((resolve) => this.#worker.on('exit', resolve))
+    this.exited = new Promise((resolve) => this.#worker.on('exit', resolve))
     this.#refIfPending()
   }
 
@@ -159,7 +160,7 @@ export class ServiceThread<Service, Progress = object> {
   async close(reason = new Error('the thread was closed')): Promise<void> {
     this.#end(reason)
     if (this.#isNative) this.#worker.postMessage(CLOSE)
-    await (this.#isNative ? this.#exited : this.#worker.terminate())
+    await (this.#isNative ? this.exited : this.#worker.terminate())
   }
 
   #refIfPending(): void {
