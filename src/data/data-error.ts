@@ -4,24 +4,22 @@ import { lstatSync } from 'node:fs'
 import { UserError } from '../base/user-error.js'
 import type { LeftOut } from '../protocol/ports/corpus-summary.js'
 
-export const dataError = (message: string, remedy: string, cause?: unknown): UserError =>
-  new UserError('data', message, remedy, cause === undefined ? undefined : { cause })
-
-/** A table or record lacks the column with the text. */
-export class MissingColumn extends UserError {
-  constructor(message: string, remedy: string) {
-    super('data', message, remedy)
+export class DataError extends UserError {
+  constructor(message: string, remedy: string, cause?: unknown) {
+    super('data', message, remedy, cause === undefined ? undefined : { cause })
   }
 }
 
+export const dataError = (message: string, remedy: string, cause?: unknown): UserError =>
+  new DataError(message, remedy, cause)
+
+/** A table or record lacks the column with the text. */
+export class MissingColumn extends DataError {}
+
 /** The files of a streamed dataset cannot be had at the moment. Unlike damage, this never makes a run skip them. */
-export class Outage extends UserError {
+export class Outage extends DataError {
   /** Tells it from other errors once it has left its thread. */
   readonly code = 'outage'
-
-  constructor(message: string, remedy: string, cause?: unknown) {
-    super('data', message, remedy, { cause })
-  }
 }
 
 /** The hub says that it does not have a revision, or a file at a commit. */
@@ -96,20 +94,11 @@ export const notTextError = (path: string, what: string): UserError =>
     'remove the invalid bytes, for example with `iconv -c -f UTF-8 -t UTF-8`, or remove the file from the corpus',
   )
 
-export const zeroByteError = (path: string, place: number): UserError =>
-  dataError(
-    `${path} has a zero at byte ${place}, which text never contains`,
-    "remove the zeros, for example with `tr -d '\\000'`; if the file is not text, leave it out",
-  )
-
 export const brokenPacking = (path: string, format: 'gzip' | 'zstd', why: string): UserError =>
   dataError(
     `${path} is not a complete ${format} file: ${why}`,
     `download the file again (${format} -t checks it), or unpack it`,
   )
-
-export const emptyCorpusError = (path: string): UserError =>
-  dataError(`the corpus ${path} is empty`, 'choose a file or folder that contains text')
 
 export function noTextIn(corpus: string, leftOut: readonly LeftOut[]): Error {
   const first = leftOut.find(({ remedy }) => remedy !== undefined) ?? leftOut.at(0)

@@ -113,7 +113,7 @@ function ended(text: string, from: number, ending: string, endOfText: string): A
 }
 
 /** The answer and its ending are separate parts, because they are also separate tokens when a model writes them. */
-const partsOf = ({ text, from, ending }: Answer) => [
+export const partsOf = ({ text, from, ending }: Answer) => [
   { from, to: ending },
   { from: ending, to: text.length },
 ]

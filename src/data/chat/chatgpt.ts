@@ -1,12 +1,12 @@
 // Reads a conversation of ChatGPT's export, a tree of messages in which every edit or new attempt is a branch.
 import { isObject } from '../../base/records.js'
 import { type Fields, UnusableConversation, type Unused } from './conversation.js'
+import { fieldsOf } from './values.js'
 
 export const isChatGptExport = ({ mapping }: Fields): boolean =>
   isObject(mapping) &&
   Object.values(mapping).some((node) => isObject(node) && 'message' in node && 'children' in node)
 
-const fieldsOf = (value: unknown): Fields => (isObject(value) ? value : {})
 const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : [])
 
 const beyondText = "a file, an image or one of ChatGPT's own tools"

@@ -16,10 +16,13 @@ import { textsForTokenizer } from './tokenizer-texts.js'
 export interface ChatRendering {
   /** The source of the chat template; ChatML if omitted. */
   readonly template?: string
+  /** The tokenizer that conversations are written for, if it is known. */
   readonly tokenizer?: Tokenizer
+  /** Set when reading for a tokenizer. Conversations are then kept even if the template cannot render all parts. */
   readonly isForTokenizer?: boolean
   /** Whether to warn of what will differ in the programs that run an export. */
   readonly checksExport?: boolean
+  /** Receives what is found. */
   readonly found: CorpusStats
 }
 
@@ -27,7 +30,7 @@ export interface ChatRendering {
 const maxOverLimit = 5
 
 /** Renders a conversation as documents; none if it is skipped. @throws UserError if the template is unusable */
-export function documentsOfChat(conversation: Conversation, writing: ChatRendering): readonly DocumentPart[] {
+export function documentsOfChat(conversation: Conversation, writing: ChatRendering): DocumentPart[] {
   const { found, isForTokenizer } = writing
   const template = templateOf(writing.template)
   try {
@@ -49,7 +52,7 @@ function documentsToLearn(
   given: Conversation,
   template: ChatTemplate,
   { tokenizer, found, checksExport }: ChatRendering,
-): readonly DocumentPart[] {
+): DocumentPart[] {
   const conversation = adaptToTemplate(template, given)
   const endOfText = tokenizer?.endOfText == null ? '' : tokenizer.decode([tokenizer.endOfText])
   const texts = markedTexts(template, conversation, endOfText, tokenizer)

@@ -3,7 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { isObject } from '../../base/records.js'
-import { columnIn, usualColumn } from '../formats/columns.js'
+import { spelled, usualColumn } from '../formats/columns.js'
 import type { Pair } from '../formats/pairs.js'
 import { chatGptMessages, isChatGptExport } from './chatgpt.js'
 import {
@@ -43,7 +43,7 @@ const besides = [
 ]
 
 const columnsAmong = (names: readonly string[], wanted: readonly string[]) =>
-  wanted.flatMap((name) => names[columnIn(names, name) ?? -1] ?? [])
+  wanted.flatMap((name) => spelled(names, name) ?? [])
 
 /**
  * The columns of a table that hold a conversation or its parts; empty if they do not form a complete one.
@@ -193,14 +193,10 @@ class RecordReader {
     }
   }
 
-  #nameOf(wanted: string): string | undefined {
-    return this.#names[columnIn(this.#names, wanted) ?? -1]
-  }
-
   /** The first of these fields that has a suitable value; it then counts as used. */
   #take(wanted: readonly string[], suits: (value: unknown) => boolean = () => true): Field | undefined {
     for (const one of this.#left.size === 0 ? [] : wanted) {
-      const name = this.#nameOf(one)
+      const name = spelled(this.#names, one)
       if (name === undefined || !this.#left.has(name) || !suits(this.fields[name])) continue
       this.#left.delete(name)
       return { name, value: this.fields[name] }
@@ -221,11 +217,9 @@ class RecordReader {
         column: `${listed.name}, ${answer.name}`,
       }
     }
-    const has = (wanted: readonly string[]) => wanted.some((name) => this.#nameOf(name) !== undefined)
+    const has = (wanted: readonly string[]) => columnsAmong(this.#names, wanted).length > 0
     if (has(questions) && has(answers)) return this.#pair(this.#take(answers))
-    const [empty] = lists
-      .flatMap((name) => this.#nameOf(name) ?? [])
-      .filter((name) => isEmpty(this.fields[name]))
+    const empty = columnsAmong(this.#names, lists).find((name) => isEmpty(this.fields[name]))
     if (empty !== undefined) throw new UnusableConversation(`${quoted(empty)} is empty`)
     // Preference data may have the question in both lists.
     return this.#turnsIn('chosen')
@@ -333,7 +327,7 @@ class RecordReader {
   /** @throws UnusableConversation if the record is marked as a bad example, or is about something that a model cannot read */
   #checkWanted(): void {
     // Beside other fields than those of KTO, a label of 0 or 1 is more likely a class.
-    const isOfKto = this.#nameOf('completion') !== undefined || this.#nameOf('kto_tag') !== undefined
+    const isOfKto = columnsAmong(this.#names, ['completion', 'kto_tag']).length > 0
     const isVerdict = (value: unknown) =>
       flagOf(value) !== undefined && (isOfKto || /^\s*(true|false)\s*$/i.test(String(value)))
     const label = this.#take(labels, isVerdict)

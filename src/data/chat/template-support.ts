@@ -1,5 +1,6 @@
 // Finds out what a template makes of a conversation. Templates skip whatever they do not know, without a word, so
 // each part is replaced by a marker that is then looked for in the text.
+import { memoized } from '../../base/memoized.js'
 import { isObject } from '../../base/records.js'
 import { answersIn, learnedAnswers, withLastAnswer } from './answers.js'
 import {
@@ -81,12 +82,11 @@ interface Fit {
 }
 
 /** Caches what a template supports for each shape of conversation. A corpus has only a few shapes. */
-const fits = new WeakMap<ChatTemplate, Map<string, Fit>>()
+const fitsOf = memoized((_: ChatTemplate) => new Map<string, Fit>())
 const maxShapes = 1_000
 
 function fitOf(template: ChatTemplate, messages: readonly Message[], tools: Conversation['tools']): Fit {
-  const known = fits.get(template) ?? new Map<string, Fit>()
-  fits.set(template, known)
+  const known = fitsOf(template)
   const shape = JSON.stringify([tools === undefined, messages.map(shapeOf)])
   const fit = known.get(shape) ?? bestFit(template, messages, tools)
   if (known.size < maxShapes) known.set(shape, fit)
@@ -161,21 +161,17 @@ function trial(
     ))
       written.add(Number(number))
   const missing = markers.filter((_, i) => !written.has(i))
-  const needed = missing.filter(({ isNeeded }) => isNeeded).map(({ what }) => what)
+  const needed = missing.find(({ isNeeded }) => isNeeded)
   const canThink =
     usesVariable(template.source, 'enable_thinking') && template.source.includes('reasoning_content')
   const unused = missing.map(({ what }) => ({
     what,
     why: `not written by the chat template${what === 'the reasoning' && canThink ? ' unless run.data.templateVariables.enable_thinking is true' : ''}`,
   }))
-  if (needed.length === 0) return { unused, needsText }
   const remedy =
     'use a model whose chat template writes them; `skein up` and `skein data` take it with --from'
-  return {
-    unfit: new UnusableConversation(`the chat template writes no ${needed[0]}`, remedy),
-    unused,
-    needsText,
-  }
+  const unfit = needed && new UnusableConversation(`the chat template writes no ${needed.what}`, remedy)
+  return { unfit, unused, needsText }
 }
 
 /** Fields that link the result of a tool to its call. */

@@ -90,7 +90,7 @@ export class ChatTemplate {
 
   /** Everything that follows the last answer. */
   get afterAnswer(): string {
-    this.#afterAnswer ??= cut(this.write([question, answer]), answer.content)[1]
+    this.#afterAnswer ??= pastAnswer(this.write([question, answer]))
     return this.#afterAnswer
   }
 
@@ -108,13 +108,10 @@ export class ChatTemplate {
     const tag = /^\s*<[^<>\s]+>(?=.)/.exec(line)?.[0]
     if (tag === undefined) return line
     // Phi ends a turn with one token, and the whole conversation with another.
-    const [, betweenTurns] = cut(this.ask([question, answer, question]), answer.content)
+    const betweenTurns = pastAnswer(this.ask([question, answer, question]))
     return betweenTurns.startsWith(tag) && !betweenTurns.startsWith(line) ? tag : line
   }
 }
 
-/** Splits a text at the last occurrence of a part. */
-function cut(text: string, part: string): readonly [before: string, after: string] {
-  const at = text.lastIndexOf(part)
-  return [text.slice(0, at), text.slice(at + part.length)]
-}
+const pastAnswer = (text: string): string =>
+  text.slice(text.lastIndexOf(answer.content) + answer.content.length)

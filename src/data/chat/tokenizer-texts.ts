@@ -1,5 +1,5 @@
 // Writes a conversation as the texts that a tokenizer is trained on, which include all that its template writes.
-import { answersIn, commonLength } from './answers.js'
+import { answersIn, commonLength, partsOf } from './answers.js'
 import type { Conversation } from './conversation.js'
 import { withMarks } from './loss-mask.js'
 import type { ChatTemplate } from './template.js'
@@ -14,11 +14,7 @@ export function textsForTokenizer(
     const from = commonLength(template.ask(messages.slice(0, i), tools), text)
     const ending = template.afterAnswer.trimEnd()
     const end = ending === '' ? text.length : Math.max(from, text.lastIndexOf(ending))
-    const parts = [
-      { from, to: end },
-      { from: end, to: text.length },
-    ]
-    return { text, parts }
+    return { text, parts: partsOf({ text, from, ending: end }) }
   })
   const last = answers.at(-1)
   if (last === undefined) return []

@@ -1,5 +1,5 @@
 // Interprets the values in a record alike, whether its format has types or only text.
-import { isObject } from '../../base/records.js'
+import { isObject, mapValues } from '../../base/records.js'
 import type { Fields } from './conversation.js'
 
 /** Whether there is nothing in it. Tables fill the fields that a row lacks with such values. */
@@ -9,6 +9,8 @@ export const isEmpty = (value: unknown): boolean =>
   Number.isNaN(value) ||
   (typeof value === 'string' && /^\s*(\[\s*\]\s*)?$/.test(value)) ||
   (typeof value === 'object' && Object.keys(value).length === 0)
+
+export const fieldsOf = (value: unknown): Fields => (isObject(value) ? value : {})
 
 /** Parses a boolean such as `yes`, `false` or 1; undefined for any other value. */
 export function flagOf(value: unknown): boolean | undefined {
@@ -70,8 +72,7 @@ export function rowsOf(value: unknown): unknown {
  * A row of Parquet or Arrow as it would be in JSON. There, all records in a column have the same fields, and
  * null stands for those that one lacks.
  */
-export const plainRow = (row: Fields): Fields =>
-  Object.fromEntries(Object.entries(row).map(([name, value]) => [name, plain(value)]))
+export const plainRow = (row: Fields): Fields => mapValues(row, plain)
 
 function plain(value: unknown): unknown {
   if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : String(value)

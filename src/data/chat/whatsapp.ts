@@ -2,7 +2,7 @@
 import type { CorpusStats } from '../corpus/stats.js'
 import { maxUnpackedBytes, tooLarge, Unreadable } from '../documents/unreadable.js'
 import type { ByteStream } from '../formats/bytes.js'
-import { columnIn, listOf } from '../formats/columns.js'
+import { listOf, spelled } from '../formats/columns.js'
 import type { Rows } from '../formats/document.js'
 import { asOptions } from '../formats/pairs.js'
 import type { Message } from './conversation.js'
@@ -90,7 +90,7 @@ export async function* conversationsOfChat(
   const all = messagesIn(await textOf(path, bytes))
   const sent = spoken(all)
   const names = namesOf(sent)
-  const own = names[columnIn(names, plainName(speaker)) ?? -1]
+  const own = spelled(names, plainName(speaker))
   if (own === undefined)
     throw new Unreadable(path, `has no message from ${quoted(speaker)}`, speakerRemedy(names))
   for (const one of all)

@@ -18,9 +18,7 @@ export function corpusCheck(): Checks {
   const known = new Map<string, boolean>()
   return ({ run }) => {
     const { corpus } = run.data
-    const isThere = known.get(corpus) ?? isLocalCorpus(corpus)
-    known.set(corpus, isThere)
-    if (isThere) return []
+    if (known.getOrInsertComputed(corpus, isLocalCorpus)) return []
     const missing = sourcesOf(corpus).find((one) => !isLocalCorpus(one.corpus))!
     const text = `run.data.corpus: ${resolve(missing.corpus)} does not exist; paths are relative to where the command is run`
     return [{ path: ['run', 'data', 'corpus'], text }]

@@ -133,13 +133,9 @@ function readAtOnce(path: string, start: number, bytes: Uint8Array): void {
 }
 
 async function readSlowly(path: string, start: number, bytes: Uint8Array): Promise<void> {
-  const file = await open(path, 'r')
-  try {
-    for (let at = 0; at < bytes.length;)
-      at += some((await file.read(bytes, at, bytes.length - at, start + at)).bytesRead)
-  } finally {
-    await file.close()
-  }
+  await using file = await open(path, 'r')
+  for (let at = 0; at < bytes.length;)
+    at += some((await file.read(bytes, at, bytes.length - at, start + at)).bytesRead)
 }
 
 function some(read: number): number {

@@ -37,36 +37,42 @@ interface Wanted extends Known {
 
 /** @throws UserError if nothing matches */
 export async function corpusFiles(corpus: string, wanted: Wanted): Promise<CorpusFiles> {
-  if (isPattern(corpus)) return matchingFiles(corpus, wanted)
+  const { texts, leftOut } = ofOneKind(await filesAt(corpus, wanted))
+  if (texts.length === 0) throw noTextIn(corpus, leftOut)
+  const described = texts.filter(({ name }) => !isDescription(name))
+  const data = described.length > 0 ? described : texts
+  const descriptions = data === texts ? [] : texts.filter(({ name }) => isDescription(name))
+  const root = rootOf(corpus)
+  const { train, heldOut, unused } = await localSplits(corpus, root, data, descriptions, wanted.splits)
+  const others = [...descriptions.map((file) => ({ file, why: 'it describes the data' })), ...unused]
+  return { train, heldOut, leftOut: [...leftOut, ...others.map(asLeftOut)] }
+}
+
+async function filesAt(corpus: string, wanted: Wanted): Promise<Examined> {
+  if (isPattern(corpus)) {
+    const paths = placesOf(corpus)
+    if (paths.length === 0) throw dataError(`no file matches ${corpus}`, `check the pattern${whereNamed}`)
+    return readable(paths, [], wanted)
+  }
   try {
     const entry = await stat(corpus)
     if (entry.isFile()) {
       const file = await localFile(corpus)
       const form = await formatOf(file, wanted.column, wanted)
-      if (form.kind === 'zip')
-        return divided(corpus, await readable(await filesIn(file), [], wanted, false), corpus, wanted)
-      return divided(corpus, { texts: [{ ...file, form }], leftOut: [] }, corpus, wanted)
+      if (form.kind === 'zip') return await readable(await filesIn(file), [], wanted, false)
+      return { texts: [{ ...file, form }], leftOut: [] }
     }
     if (entry.isDirectory()) {
       const { files, leftOut } = await filesBelow(corpus)
-      return divided(corpus, await readable(files, leftOut, wanted), corpus, wanted)
+      return await readable(files, leftOut, wanted)
     }
   } catch (error) {
     throw unreadableError(corpus, error)
   }
-  throw notFileOrFolder(corpus)
-}
-
-const notFileOrFolder = (corpus: string): Error =>
-  dataError(
+  throw dataError(
     `${corpus} is neither a file nor a folder`,
     'give a text file, a folder or a pattern such as "texts/*.jsonl"',
   )
-
-async function matchingFiles(pattern: string, wanted: Wanted): Promise<CorpusFiles> {
-  const paths = placesOf(pattern)
-  if (paths.length === 0) throw dataError(`no file matches ${pattern}`, `check the pattern${whereNamed}`)
-  return divided(pattern, await readable(paths, [], wanted), rootOf(pattern), wanted)
 }
 
 /** Local paths that match: a file, a folder, the matches of a pattern, or none. */
@@ -191,59 +197,34 @@ function ofOneKind({ texts: files, leftOut }: Examined): Examined {
 export const rootOf = (corpus: string): string =>
   isPattern(corpus) ? literalPartOf(patternOf(corpus)) : corpus
 
-/** @param folder below which folder names count when telling training files from held-out ones */
-async function divided(
-  corpus: string,
-  found: Examined,
-  folder: string,
-  { splits }: Wanted,
-): Promise<CorpusFiles> {
-  const { texts, leftOut } = ofOneKind(found)
-  if (texts.length === 0) throw noTextIn(corpus, leftOut)
-  const described = texts.filter(({ name }) => !isDescription(name))
-  const data = described.length > 0 ? described : texts
-  const descriptions = data === texts ? [] : texts.filter(({ name }) => isDescription(name))
-  const { train, heldOut, unused } = await localSplits(corpus, folder, data, descriptions, splits)
-  return {
-    train,
-    heldOut,
-    leftOut: [
-      ...leftOut,
-      ...descriptions.map(({ name: path, bytes }) => ({ path, bytes, why: 'it describes the data' })),
-      ...unused.map(asLeftOut),
-    ],
-  }
-}
-
 interface Walked {
-  readonly files: readonly string[]
+  readonly files: string[]
   /** Broken links, and files or folders without read permission. */
-  readonly leftOut: readonly LeftOut[]
+  readonly leftOut: LeftOut[]
 }
 
 /**
  * Lists a folder's files recursively, without hidden ones. Names are sorted by code units, so that the order is the
  * same everywhere. Links are followed unless they form a cycle.
  */
-async function filesBelow(folder: string, above: readonly string[] = []): Promise<Walked> {
+async function filesBelow(
+  folder: string,
+  above: readonly string[] = [],
+  found: Walked = { files: [], leftOut: [] },
+): Promise<Walked> {
   const real = await realpath(folder)
-  if (above.includes(real)) return { files: [], leftOut: [] }
-  const files: string[] = []
-  const leftOut: LeftOut[] = []
+  if (above.includes(real)) return found
   for (const name of (await readdir(folder)).filter((entry) => !entry.startsWith('.')).sort()) {
     const path = join(folder, name)
     try {
       const kind = await stat(path)
-      if (kind.isFile()) files.push(path)
-      if (!kind.isDirectory()) continue
-      const below = await filesBelow(path, [...above, real])
-      files.push(...below.files)
-      leftOut.push(...below.leftOut)
+      if (kind.isFile()) found.files.push(path)
+      if (kind.isDirectory()) await filesBelow(path, [...above, real], found)
     } catch (error) {
-      leftOut.push({ path, why: reasonFor(error as NodeJS.ErrnoException) })
+      found.leftOut.push({ path, why: reasonFor(error as NodeJS.ErrnoException) })
     }
   }
-  return { files, leftOut }
+  return found
 }
 
 function reasonFor({ code, message }: NodeJS.ErrnoException): string {
@@ -297,9 +278,8 @@ async function copiesAmong(
     }
   }
   const keyOf = ({ name, bytes }: DataFile) => `${basename(name)} ${bytes}`
-  const counts = new Map<string, number>()
-  for (const file of files) counts.set(keyOf(file), (counts.get(keyOf(file)) ?? 0) + 1)
-  const packed = files.filter((file) => file.isPacked && counts.get(keyOf(file))! > 1)
+  const alike = Map.groupBy(files, keyOf)
+  const packed = files.filter((file) => file.isPacked && alike.get(keyOf(file))!.length > 1)
   const keys = new Set(packed.map(keyOf))
   const seen = new Set<string>()
   const loose = files.filter((file) => !file.isPacked && keys.has(keyOf(file)))

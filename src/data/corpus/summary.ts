@@ -1,6 +1,7 @@
 // Summarises a corpus before training: what was read, and warnings if it looks unintended.
 import { brotliCompressSync, constants } from 'node:zlib'
 import { openTokens } from '../../base/node/token-file.js'
+import { sum } from '../../base/statistics.js'
 import { hasWideTokens, idOf, type TokenArray, type Tokens } from '../../base/tokens.js'
 import type { CorpusSummary, FileKind, LeftOut } from '../../protocol/ports/corpus-summary.js'
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
@@ -8,7 +9,7 @@ import { withoutMarks } from '../chat/loss-mask.js'
 import type { Tokenizer } from '../tokenizers/tokenizer.js'
 import type { Corpus } from './corpus.js'
 import type { CorpusSource } from './source.js'
-import type { CorpusStats } from './stats.js'
+import type { CorpusStats, ReadAs } from './stats.js'
 import type { Text } from './text-builder.js'
 
 const exampleTokens = 200
@@ -31,41 +32,30 @@ function fileFacts({ train, heldOut, leftOut: before }: Files, { skipped }: Corp
 const maxPaths = 100
 const sheetName = /(?<=\.xls[xm])\/[^/]+$/
 
-function kindsOf(files: readonly Pick<LeftOut, 'path' | 'bytes'>[], isRead: boolean): readonly FileKind[] {
-  const kinds = new Map<string, FileKind>()
-  for (const { path, bytes: more = 0 } of files) {
-    const ending =
-      /\.[a-z\d]{1,10}(\.gz|\.zstd?)?$/.exec(path.toLowerCase().replace(sheetName, ''))?.[0] ?? ''
-    const { count = 0, bytes = 0, paths = [] } = kinds.get(ending) ?? {}
-    kinds.set(ending, {
-      ending,
-      isRead,
-      count: count + 1,
-      bytes: bytes + more,
-      paths: count < maxPaths ? [...paths, path] : paths,
-    })
-  }
-  return [...kinds.values()].sort((a, b) => b.bytes - a.bytes)
-}
+const endingOf = ({ path }: Pick<LeftOut, 'path'>): string =>
+  /\.[a-z\d]{1,10}(\.gz|\.zstd?)?$/.exec(path.toLowerCase().replace(sheetName, ''))?.[0] ?? ''
+
+const kindsOf = (files: readonly Pick<LeftOut, 'path' | 'bytes'>[], isRead: boolean): readonly FileKind[] =>
+  Array.from(Map.groupBy(files, endingOf), ([ending, alike]) => ({
+    ending,
+    isRead,
+    count: alike.length,
+    bytes: sum(alike.map(({ bytes = 0 }) => bytes)),
+    paths: alike.slice(0, maxPaths).map(({ path }) => path),
+  })).sort((a, b) => b.bytes - a.bytes)
 
 export function summarize(corpus: Corpus, tokenizer: Tokenizer, split: Split, files: Files): CorpusSummary {
   const { source, text, found, documentStarts } = corpus
   const first = text.subarray(0, Math.min(documentStarts[1] ?? text.length, 8 * exampleTokens))
-  const example = exampleText(tokenizer, tokenizer.encode(withoutMarks(first)))
-  const unknown = unknownIn(openTokens(split.train), tokenizer)
-  const facts = factsOf(found, split, unknown, openTokens(split.train))
+  const facts = { source, found, bytes: text.length, sample: tokenizer.encode(withoutMarks(first)) }
+  const summary = summaryOf(facts, tokenizer, split, files, openTokens(split.train))
   return {
-    source,
-    ...facts,
-    bytes: text.length,
-    ...fileFacts(files, found),
+    ...summary,
     ...(split.validationFiles && { validationFiles: split.validationFiles }),
-    example,
     warnings: [
       ...textWarnings(found.chats.sample === '' ? text : Buffer.from(found.chats.sample)),
       ...overlapWarnings(split),
-      ...unknownTokenWarnings(unknown),
-      ...found.warnings,
+      ...summary.warnings,
     ],
   }
 }
@@ -79,53 +69,40 @@ interface SampleFacts {
 }
 
 /** Summarises a streamed dataset by the sample that was read. */
-export function summarizeSample(
-  { source, found, bytes, sample }: SampleFacts,
+export const summarizeSample = (
+  facts: SampleFacts,
   tokenizer: Tokenizer,
   split: Split,
   files: Files,
+): CorpusSummary => ({ ...summaryOf(facts, tokenizer, split, files, facts.sample), isPart: true })
+
+const wayOf = ({ form, column, encoding }: ReadAs): string =>
+  form + (column === undefined ? '' : ` by \`${column}\``) + (encoding === undefined ? '' : ` in ${encoding}`)
+
+/** @param read the training tokens that have been read */
+function summaryOf(
+  { source, found, bytes, sample }: SampleFacts,
+  tokenizer: Tokenizer,
+  { train, heldOut }: Split,
+  files: Files,
+  read: Tokens,
 ): CorpusSummary {
-  const unknown = unknownIn(sample, tokenizer)
-  const example = exampleText(tokenizer, sample)
-  const facts = factsOf(found, split, unknown, sample)
+  const { documents, account, suggested, chats, idle } = found
+  const unknown = unknownIn(read, tokenizer)
+  const learned = hasWideTokens(train) ? shareOf(read, (token) => token >= 0) : 1
+  const ways = Map.groupBy(found.files.values(), wayOf)
   return {
     source,
-    ...facts,
-    bytes,
-    isPart: true,
-    ...fileFacts(files, found),
-    example,
-    warnings: [...unknownTokenWarnings(unknown), ...found.warnings],
-  }
-}
-
-const exampleText = (tokenizer: Tokenizer, tokens: TokenArray): string =>
-  tokenizer.decode(tokens.subarray(0, exampleTokens).map(idOf)).replace(/\ufffd+$/, '')
-
-/** @param read tokens that have already been read */
-function factsOf(
-  { files, documents, account, suggested, chats, idle }: CorpusStats,
-  { train, heldOut }: Split,
-  unknown: number,
-  read: Tokens,
-) {
-  const learned = hasWideTokens(train) ? shareOf(read, (token) => token >= 0) : 1
-  const ways = new Map<string, number>()
-  for (const { form, column, encoding } of files.values()) {
-    const way = [
-      form,
-      ...(column === undefined ? [] : [`by \`${column}\``]),
-      ...(encoding === undefined ? [] : [`in ${encoding}`]),
-    ].join(' ')
-    ways.set(way, (ways.get(way) ?? 0) + 1)
-  }
-  return {
-    files: [...ways].map(([as, count]) => ({ as, count })).sort((a, b) => b.count - a.count),
+    files: Array.from(ways, ([as, { length }]) => ({ as, count: length })).sort((a, b) => b.count - a.count),
     ...{ documents, ...account, unknown, trainTokens: train.length, heldOutTokens: heldOut.length },
     ...(suggested && { suggested }),
     ...(idle.length > 0 && { idle }),
     ...(chats.facts && { chats: chats.facts }),
     ...(learned < 1 && { learned }),
+    bytes,
+    ...fileFacts(files, found),
+    example: tokenizer.decode(sample.subarray(0, exampleTokens).map(idOf)).replace(/\ufffd+$/, ''),
+    warnings: [...unknownTokenWarnings(unknown), ...found.warnings],
   }
 }
 

@@ -61,7 +61,7 @@ export class TextBuilder {
   append(bytes: Uint8Array): void {
     const needed = this.length + bytes.length
     if (this.spilled === null && needed > maxBytesInMemory) {
-      this.spilled = TextInFile.make()
+      this.spilled = new TextInFile()
       this.spilled.append(this.buffer.subarray(0, this.length))
       this.buffer = new Uint8Array(0)
     }
@@ -102,22 +102,18 @@ class TextInFile implements Text {
   #waiting = 0
   /** The last section read, which usually contains the next one. */
   #window = noWindow
+  private readonly path: string
+  private readonly file: number
 
-  private constructor(
-    private readonly path: string,
-    private readonly file: number,
-  ) {
-    left.register(this, file)
-  }
-
-  static make(folder = textCacheFolder(process.env)): TextInFile {
-    const path = join(folder, `${randomUUID()}.text`)
+  constructor() {
+    const folder = textCacheFolder(process.env)
+    this.path = join(folder, `${randomUUID()}.text`)
     try {
       mkdirSync(folder, { recursive: true, mode: privateFolder })
-      const file = openSync(path, 'w+')
+      this.file = openSync(this.path, 'w+')
       // Windows cannot remove an open file; there it remains until someone clears the folder.
-      if (process.platform !== 'win32') rmSync(path)
-      return new TextInFile(path, file)
+      if (process.platform !== 'win32') rmSync(this.path)
+      left.register(this, this.file)
     } catch (cause) {
       throw dataError(
         `a long text cannot be stored in ${folder} while it is being read: ${(cause as Error).message}`,

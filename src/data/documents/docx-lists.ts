@@ -28,7 +28,6 @@ export class Lists {
 
   static async of(archive: Archive, part?: string): Promise<Lists> {
     const all = new Lists()
-    if (part === undefined) return all
     let list: List | undefined
     let level: Level = {}
     let depth = 0

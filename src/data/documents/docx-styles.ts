@@ -34,15 +34,14 @@ const maxAncestors = 20
 export async function stylesOf(archive: Archive, part?: string): Promise<(format: Format) => Format> {
   const styles = new Map<string | undefined, Format>()
   let current: Format = {}
-  if (part !== undefined)
-    await walk(archive, part, {
-      skip: earlierFormats,
-      open(name, attributes) {
-        if (name !== 'style') return readProperty(current, name, attributes)
-        current = {}
-        styles.set(attributes.styleId ?? '', current)
-      },
-    })
+  await walk(archive, part, {
+    skip: earlierFormats,
+    open(name, attributes) {
+      if (name !== 'style') return readProperty(current, name, attributes)
+      current = {}
+      styles.set(attributes.styleId ?? '', current)
+    },
+  })
   const inherited = (format: Format, depth: number): Format => {
     const style = styles.get(format.style)
     return style === undefined || depth === maxAncestors

@@ -2,14 +2,13 @@
 
 import type { DataFile } from '../corpus/data-file.js'
 import type { CorpusStats } from '../corpus/stats.js'
-import { Archive } from './archive.js'
 import { bullet, Lists } from './docx-lists.js'
 import { earlierFormats, type Format, readProperty, stylesOf } from './docx-styles.js'
 import { Equations } from './equation.js'
 import { inFont, type Mark, NotationWriter, type Script, symbolOfField, unknownSymbols } from './notation.js'
 import { integerIn } from './numerals.js'
 import { type Grow, sizeLimit } from './unreadable.js'
-import { type Attributes, mainPartOf, relationsOf, walk } from './xml.js'
+import { type Attributes, openOffice, walk } from './xml.js'
 
 /** Deleted text, earlier formatting, a second copy of each text box, and the pronunciation above Japanese words. */
 const skip = ['del', 'moveFrom', ...earlierFormats, 'tcPrChange', 'trPrChange', 'Fallback', 'rt']
@@ -26,67 +25,24 @@ interface WordDocument {
 }
 
 export async function textOfDocx(file: DataFile, found: CorpusStats): Promise<string> {
-  const archive = await Archive.open(file)
-  const main = await mainPartOf(archive)
-  const related = await relationsOf(archive, main)
+  const { archive, main, related, partOf } = await openOffice(file)
   const notes = ['footnotes', 'endnotes'].flatMap(
     (kind) => related.find(({ type }) => type === kind)?.path ?? [],
-  )
-  const [styles, numbering] = ['styles', 'numbering'].map(
-    (kind) => related.find(({ type, path }) => type === kind && archive.has(path))?.path,
   )
   const document: WordDocument = {
     found,
     path: file.name,
-    styled: await stylesOf(archive, styles),
-    lists: await Lists.of(archive, numbering),
+    styled: await stylesOf(archive, partOf('styles')),
+    lists: await Lists.of(archive, partOf('numbering')),
     grow: sizeLimit(file.name),
   }
   const texts: string[] = []
   for (const part of [main, ...notes]) {
-    const reader = new NotationReader(document)
+    const reader = new PartReader(document)
     await walk(archive, part, reader)
     texts.push(reader.builder.text().trim())
   }
   return texts.filter((text) => text !== '').join('\n\n')
-}
-
-/** Reads paragraphs and tables. */
-abstract class PlainReader {
-  readonly builder = new NotationWriter()
-  /** What comes before the next text, if any follows. */
-  protected gap = ''
-  protected label = ''
-  protected isHidden = false
-  #cells = 0
-
-  open(name: string, { val = 'true' }: Attributes, parent?: string): void {
-    if (name === 'r') this.isHidden = false
-    else if (name === 'vanish') this.isHidden = /^(1|true|on)$/.test(val)
-    else if (name === 'tbl') this.gap = '\n\n'
-    else if (name === 'tc') this.#cells += 1
-    else if (name === 'p') this.gap ||= this.#cells > 0 ? ' ' : '\n\n'
-    else if (name === 'numId' && val !== '0') this.label = bullet
-    else if (parent === 'r') this.text(characters.get(name) ?? '', 't')
-  }
-
-  abstract text(text: string, parent?: string): void
-
-  close(name: string): void {
-    if (name === 'p') this.label = ''
-    else if (name === 'tr') this.gap = '\n'
-    else if (name === 'tbl' || name === 'txbxContent') this.gap = '\n\n'
-    if (name !== 'tc') return
-    this.#cells -= 1
-    this.gap += '\t'
-  }
-
-  protected write(text: string, script?: Script): void {
-    if (text === '') return
-    this.builder.write(this.gap + this.label)
-    this.builder.write(text, script)
-    this.gap = this.label = ''
-  }
 }
 
 interface Table {
@@ -96,31 +52,44 @@ interface Table {
   cell?: { readonly start: Mark; span: number; continuesAbove: boolean }
 }
 
-/** Also reads powers, indices, symbols, equations, list numbers and merged cells. */
-class NotationReader extends PlainReader {
+/** Reads paragraphs and tables, with their powers, indices, symbols, equations, list numbers and merged cells. */
+class PartReader {
   readonly skip = skip
+  readonly builder = new NotationWriter()
   readonly #equations: Equations
   readonly #tables: Table[] = []
   /** The labels of paragraphs that a text box interrupts. */
   readonly #waiting: string[] = []
   #paragraph: Format = {}
   #run: Format = {}
+  /** What comes before the next text, if any follows. */
+  #gap = ''
+  #label = ''
+  #isHidden = false
+  #cells = 0
 
   constructor(private readonly document: WordDocument) {
-    super()
     this.#equations = new Equations(document.grow)
   }
 
-  override open(name: string, attributes: Attributes, parent?: string): void {
-    super.open(name, attributes, parent)
+  open(name: string, attributes: Attributes, parent?: string): void {
+    const { val = 'true' } = attributes
+    if (name === 'r') this.#isHidden = false
+    else if (name === 'vanish') this.#isHidden = /^(1|true|on)$/.test(val)
+    else if (name === 'tbl') this.#gap = '\n\n'
+    else if (name === 'tc') this.#cells += 1
+    else if (name === 'p') this.#gap ||= this.#cells > 0 ? ' ' : '\n\n'
+    else if (name === 'numId' && val !== '0') this.#label = bullet
+    else if (parent === 'r') this.text(characters.get(name) ?? '', 't')
+
     if (name === 'oMath' || this.#equations.isOpen) this.#equations.open(name, attributes)
-    if (name === 'oMath' && parent === 'oMathPara') this.gap ||= '\n'
+    if (name === 'oMath' && parent === 'oMathPara') this.#gap ||= '\n'
     else if (name === 'p') this.#paragraph = {}
     else if (name === 'r') this.#run = {}
     else if (name === 'sym' || name === 'symEx') this.#symbol(attributes)
     else if (name === 'txbxContent') {
-      this.#waiting.push(this.label)
-      this.label = ''
+      this.#waiting.push(this.#label)
+      this.#label = ''
     } else if (parent === 'rPr') readProperty(this.#run, name, attributes)
     else if (parent === 'pPr' || parent === 'numPr') readProperty(this.#paragraph, name, attributes)
     else this.#openInTable(name, attributes)
@@ -131,33 +100,41 @@ class NotationReader extends PlainReader {
     if (parent === 'rPr' && (name === 'del' || name === 'moveFrom')) this.#paragraph.list = '0'
   }
 
-  override text(text: string, parent?: string): void {
+  text(text: string, parent?: string): void {
     if (parent === 'instrText') this.#show(symbolOfField(text))
     else if (parent === 't') this.#show(inFont(text, this.document.styled(this.#run).font))
   }
 
-  override close(name: string): void {
+  close(name: string): void {
     const { lists, styled, grow } = this.document
-    if (this.#equations.isOpen) this.write(this.#equations.close())
-    if (name === 'pPr' && this.#tables.at(-1)?.cell?.continuesAbove) this.label = ''
+    if (this.#equations.isOpen) this.#write(this.#equations.close())
+    if (name === 'pPr' && this.#tables.at(-1)?.cell?.continuesAbove) this.#label = ''
     else if (name === 'pPr') {
-      this.label = lists.next(styled(this.#paragraph))
-      grow(this.label.length)
-    } else if (name === 'p' && this.label !== bullet && this.#tables.length > 0) {
+      this.#label = lists.next(styled(this.#paragraph))
+      grow(this.#label.length)
+    } else if (name === 'p') {
       // A column of empty numbered paragraphs numbers the rows of a table.
-      const number = this.label.trim()
-      this.label = ''
-      this.write(number)
-    } else if (name === 'txbxContent') this.label = this.#waiting.pop() ?? ''
+      const number = this.#label !== bullet && this.#tables.length > 0 ? this.#label.trim() : ''
+      this.#label = ''
+      this.#write(number)
+    } else if (name === 'txbxContent') this.#label = this.#waiting.pop() ?? ''
     else if (name === 'tbl') this.#tables.pop()
+    else if (name === 'tr') this.#gap = '\n'
     else if (name === 'tc') this.#closeCell()
-    super.close(name)
+    if (name === 'tbl' || name === 'txbxContent') this.#gap = '\n\n'
+  }
+
+  #write(text: string, script?: Script): void {
+    if (text === '') return
+    this.builder.write(this.#gap + this.#label)
+    this.builder.write(text, script)
+    this.#gap = this.#label = ''
   }
 
   #show(text: string): void {
-    if (this.isHidden) return
+    if (this.#isHidden) return
     if (this.#equations.isOpen) this.#equations.write(text)
-    else this.write(text, this.document.styled(this.#run).script)
+    else this.#write(text, this.document.styled(this.#run).script)
   }
 
   #symbol({ char = '', font }: Attributes): void {
@@ -181,13 +158,15 @@ class NotationReader extends PlainReader {
 
   #closeCell(): void {
     const table = this.#tables.at(-1)
-    if (table?.cell === undefined) return
-    const { start, span, continuesAbove } = table.cell
-    const repeated = continuesAbove ? (table.above.get(table.column) ?? '') : ''
-    if (!continuesAbove) table.above.set(table.column, this.builder.cell(start))
-    this.document.grow(repeated.length + span)
-    this.write(repeated)
-    this.gap += '\t'.repeat(span - 1)
-    table.column += span
+    if (table?.cell !== undefined) {
+      const { start, span, continuesAbove } = table.cell
+      const repeated = continuesAbove ? (table.above.get(table.column) ?? '') : ''
+      if (!continuesAbove) table.above.set(table.column, this.builder.cell(start))
+      this.document.grow(repeated.length + span)
+      this.#write(repeated)
+      table.column += span
+    }
+    this.#cells -= 1
+    this.#gap += '\t'.repeat(table?.cell?.span ?? 1)
   }
 }

@@ -66,14 +66,10 @@ function withoutMargins(pages: PdfText['pages'], found: CorpusStats): readonly s
     for (const shape of new Set(lines.filter(isOuter).map(shapeOf))) add(shape, 1)
     for (const shape of new Set(lines.slice(3, -3).map(shapeOf))) add(shape, -1)
   }
-  const outer = new Map<string, string[]>()
-  for (const line of pages.flatMap((lines) => lines.filter(isOuter))) {
-    const alike = outer.get(shapeOf(line)) ?? []
-    alike.push(line)
-    outer.set(shapeOf(line), alike)
-  }
+  const outerLines = pages.flatMap((lines) => lines.filter(isOuter))
   // Bare page numbers are mixed with those of footnotes.
-  for (const [shape, alike] of outer) if (shape !== '0' && !isSteady(alike)) counts.delete(shape)
+  for (const [shape, alike] of Map.groupBy(outerLines, shapeOf))
+    if (shape !== '0' && !isSteady(alike)) counts.delete(shape)
   const isKept = (line: string, i: number, lines: readonly string[]) => {
     const isRunning =
       line !== '' &&

@@ -74,16 +74,7 @@ async function* textsOfWorkbook(file: DataFile, records: Records, found: CorpusS
     error: new Unreadable(file.name, 'has no visible cells', 'choose another file') as Error,
   }
   let isRead = false
-  const columnsIn = (row: readonly string[]) => {
-    const place = records.textColumn(row)
-    const names = new Set(records.chatColumns(row).map((name) => name.trim()))
-    return row.flatMap((name, at) => (at === place || names.has(name.trim()) ? [at] : []))
-  }
-  const keptIn = (row: readonly string[]) => {
-    const kept = records.keptColumns(row)
-    return row.flatMap((name, at) => (kept.includes(name) ? at : []))
-  }
-  for await (const { name, rows, uncalculated } of sheetsOf(file, { columnsIn, keptIn })) {
+  for await (const { name, rows, uncalculated } of sheetsOf(file, records)) {
     if (rows === null) skipped.push(`${quoted(name)} is hidden`)
     if (uncalculated !== undefined) {
       const error = notCalculated(file.name, name, uncalculated.address)

@@ -77,10 +77,12 @@ interface Group {
   collect?: (text: string) => void
 }
 
+const isShown = ({ isHidden, v, deleted }: Group): boolean => !(isHidden || v || deleted)
+
 export function textOfRtf(path: string, bytes: Buffer): string {
   const source = bytes.toString('latin1')
   const tokens = /\\([a-z]{1,32})(-?\d{1,10})? ?|\\'([\da-f]{2})|\\([\\{}])|\\(.)|([{}])|[^\\{}\r\n]+/gis
-  const reader = new NotationReader(path)
+  const reader = new Reader(path)
   for (let found = tokens.exec(source); found !== null; found = tokens.exec(source)) {
     const [all, word, digits, hex, literal, symbol, brace] = found
     const number = Number(digits ?? (word === 'up' || word === 'dn' ? 6 : 1))
@@ -97,74 +99,6 @@ export function textOfRtf(path: string, bytes: Buffer): string {
   throw new Error('it is cut off')
 }
 
-/** Decodes the running text. */
-class PlainReader {
-  readonly builder = new NotationWriter()
-  readonly #outer: Group[] = []
-  readonly #pageOfFont = new Map<number | undefined, number | undefined>()
-  protected group: Group = { substitutes: 1 }
-  #page = 1252
-  #font: number | undefined
-  /** Bytes that are decoded together, as a character may have two. */
-  #bytes = ''
-  #toSkip = 0
-
-  constructor(private readonly path: string) {}
-
-  /** @returns the depth after the brace */
-  nest(brace: string): number {
-    this.flush()
-    this.#toSkip = 0
-    if (brace === '}') this.group = this.#outer.pop() ?? this.group
-    else if (this.#outer.push({ ...this.group }) > maxDepth) throw tooDeep(this.path)
-    return this.#outer.length
-  }
-
-  write(bytes: string): void {
-    if (this.isShown) this.#bytes += bytes.slice(this.#toSkip)
-    this.#toSkip = Math.max(0, this.#toSkip - bytes.length)
-  }
-
-  control(word: string, number: number): void {
-    this.flush()
-    const group = this.group
-    const character = word === 'u' ? String.fromCharCode(number) : characters.get(word)
-    if (character !== undefined && this.isShown && (this.#toSkip === 0 || word === 'u')) this.show(character)
-    this.#toSkip = word === 'u' ? group.substitutes : Math.max(0, this.#toSkip - 1)
-    if (hidden.test(word)) group.isHidden = true
-    else if (word === 'v' || word === 'deleted') group[word] = number !== 0
-    else if (word === 'plain') group.v = group.deleted = group.font = undefined
-    else if (word === 'uc') group.substitutes = Math.max(0, number)
-    else if (word === 'f') group.font = number
-    else if (word === 'deff') this.#font = number
-    else if (word === 'fcharset') this.#pageOfFont.set(group.font, pageOfCharset[number])
-    else if (word === 'ansicpg' && number > 0) this.#page = number
-    else if (word === 'mac') this.#page = 10000
-  }
-
-  protected get isShown(): boolean {
-    return !(this.group.isHidden || this.group.v || this.group.deleted)
-  }
-
-  protected show(text: string): void {
-    this.builder.write(text)
-  }
-
-  protected flush(): void {
-    if (this.#bytes === '') return
-    this.show(this.decode(this.#bytes))
-    this.#bytes = ''
-  }
-
-  protected decode(bytes: string): string {
-    if (!/[\x80-\xff]/.test(bytes)) return bytes
-    const page = this.#pageOfFont.get(this.group.font ?? this.#font) ?? this.#page
-    const encoding = page >= 1250 && page <= 1258 ? `windows-${page}` : encodings[page]
-    if (encoding === undefined) throw new Unreadable(this.path, `is in the unknown code page ${page}`, resave)
-    return decodeWith(encoding, Buffer.from(bytes, 'latin1'))
-  }
-}
-
 /** The elements of an equation have the names that they have in a Word document, after an `m`. */
 const equationElement =
   /^m(oMath|(f|sSub|sSup|sSubSup|sPre|limLow|limUpp|nary|rad|d|func|acc|bar|eqArr|m|box|borderBox|groupChr|phant)(Pr)?|e|mr|num|den|sub|sup|lim|deg|fName|chr|(beg|sep|end)Chr|type|pos)$/
@@ -172,50 +106,78 @@ const equationElement =
 /** Far more than real documents have. */
 const [maxFontName, maxColumns] = [100, 1_000]
 
-/** Also reads powers, indices, symbols, equations, list numbers and merged cells. */
-class NotationReader extends PlainReader {
+/** Decodes the running text, with its powers, indices, symbols, equations, list numbers and merged cells. */
+class Reader {
+  readonly builder = new NotationWriter()
   readonly #fonts = new Map<number | undefined, string>()
+  readonly #pageOfFont = new Map<number | undefined, number | undefined>()
   readonly #equations: Equations
   readonly #table: Table
-  /** The open groups: whether each began within shown text, and what to do at its end. */
-  readonly #open: { readonly isShown: boolean; onClose?: () => void }[] = []
+  /** The open groups: the formatting around each, and what to do at its end. */
+  readonly #open: { readonly outer: Group; onClose?: () => void }[] = []
+  #group: Group = { substitutes: 1 }
+  #page = 1252
+  #font: number | undefined
+  /** Bytes that are decoded together, as a character may have two. */
+  #bytes = ''
+  #toSkip = 0
 
-  constructor(path: string) {
-    super(path)
+  constructor(private readonly path: string) {
     const grow = sizeLimit(path)
     this.#equations = new Equations(grow)
     this.#table = new Table(this.builder, grow)
   }
 
-  override nest(brace: string): number {
-    const depth = super.nest(brace)
-    if (brace === '{') this.#open.push({ isShown: this.isShown })
-    else this.#open.pop()?.onClose?.()
-    return depth
+  /** @returns the depth after the brace */
+  nest(brace: string): number {
+    this.#flush()
+    this.#toSkip = 0
+    if (brace === '}') {
+      const closed = this.#open.pop()
+      this.#group = closed?.outer ?? this.#group
+      closed?.onClose?.()
+    } else if (this.#open.push({ outer: { ...this.#group } }) > maxDepth) throw tooDeep(this.path)
+    return this.#open.length
   }
 
-  override control(word: string, number: number): void {
-    const { group } = this
-    this.flush()
-    if (this.isShown) this.#table.control(word, number, group.isInTable)
-    super.control(word, number)
-    if (word === 'super' || word === 'sub' || word === 'nosupersub' || word === 'plain')
-      group.script = scriptOf(word)
-    if (word === 'up' || word === 'dn') group.offset = word === 'up' ? number : -number
-    else if (word === 'plain') group.offset = 0
+  write(bytes: string): void {
+    if (isShown(this.#group)) this.#bytes += bytes.slice(this.#toSkip)
+    this.#toSkip = Math.max(0, this.#toSkip - bytes.length)
+  }
+
+  control(word: string, number: number): void {
+    this.#flush()
+    const group = this.#group
+    if (isShown(group)) {
+      this.#table.control(word, number, group.isInTable)
+      const character = word === 'u' ? String.fromCharCode(number) : characters.get(word)
+      if (character !== undefined && (this.#toSkip === 0 || word === 'u')) this.#show(character)
+    }
+    this.#toSkip = word === 'u' ? group.substitutes : Math.max(0, this.#toSkip - 1)
+    if (hidden.test(word)) group.isHidden = true
+    else if (word === 'v' || word === 'deleted') group[word] = number !== 0
+    else if (word === 'plain') group.v = group.deleted = group.font = group.script = group.offset = undefined
+    else if (word === 'super' || word === 'sub' || word === 'nosupersub') group.script = scriptOf(word)
+    else if (word === 'up' || word === 'dn') group.offset = word === 'up' ? number : -number
     else if (word === 'intbl' || word === 'pard') group.isInTable = word === 'intbl'
+    else if (word === 'uc') group.substitutes = Math.max(0, number)
+    else if (word === 'f') group.font = number
+    else if (word === 'deff') this.#font = number
+    else if (word === 'fcharset') this.#pageOfFont.set(group.font, pageOfCharset[number])
+    else if (word === 'ansicpg' && number > 0) this.#page = number
+    else if (word === 'mac') this.#page = 10000
     const open = this.#open.at(-1)
-    if (open?.isShown) open.onClose ??= this.#begin(word)
+    if (open !== undefined && isShown(open.outer)) open.onClose ??= this.#begin(word)
   }
 
   /** @returns what to do at the end of the group, if the word begins something that lasts until then */
   #begin(word: string): (() => void) | undefined {
-    const { group } = this
+    const group = this.#group
     if (word === 'fonttbl') {
       group.isRaw = true
       group.isHidden = false
       group.collect = (text) => {
-        const { font } = this.group
+        const { font } = this.#group
         this.#fonts.set(font, ((this.#fonts.get(font) ?? '') + text).slice(0, maxFontName))
       }
     } else if (word === 'listtext' || word === 'pntext') {
@@ -237,9 +199,9 @@ class NotationReader extends PlainReader {
       }
       return () => {
         const symbol = symbolOfField(instruction)
-        this.show(symbol)
+        this.#show(symbol)
         // The rest of the field is empty, or has the same symbol again.
-        if (symbol !== '') this.group.isHidden = true
+        if (symbol !== '') this.#group.isHidden = true
       }
     } else if (word === 'moMathPara') group.isHidden = false
     else if (word === 'mmathPict') group.isHidden = true
@@ -252,17 +214,26 @@ class NotationReader extends PlainReader {
   }
 
   get #fontName(): string | undefined {
-    return this.#fonts.get(this.group.font)?.split(';')[0].trim()
+    return this.#fonts.get(this.#group.font)?.split(';')[0].trim()
   }
 
-  protected override decode(bytes: string): string {
-    if (this.group.isRaw) return bytes
+  #flush(): void {
+    if (this.#bytes === '') return
+    this.#show(this.#group.isRaw ? this.#bytes : this.#decode(this.#bytes))
+    this.#bytes = ''
+  }
+
+  #decode(bytes: string): string {
     const symbols = inFont(bytes, this.#fontName)
-    return symbols === bytes ? super.decode(bytes) : symbols
+    if (symbols !== bytes || !/[\x80-\xff]/.test(bytes)) return symbols
+    const page = this.#pageOfFont.get(this.#group.font ?? this.#font) ?? this.#page
+    const encoding = page >= 1250 && page <= 1258 ? `windows-${page}` : encodings[page]
+    if (encoding === undefined) throw new Unreadable(this.path, `is in the unknown code page ${page}`, resave)
+    return decodeWith(encoding, Buffer.from(bytes, 'latin1'))
   }
 
-  protected override show(stored: string): void {
-    const { collect, script, offset = 0 } = this.group
+  #show(stored: string): void {
+    const { collect, script, offset = 0 } = this.#group
     const text = stored.replace(/[\uf020-\uf0ff]+/g, (some) => inFont(some, this.#fontName))
     if (collect !== undefined) collect(text)
     else if (this.#equations.isOpen) this.#equations.write(text)

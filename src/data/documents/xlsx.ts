@@ -1,12 +1,13 @@
 // The sheets of an Excel workbook, with each cell as Excel shows it.
 import { format, isDateFormat } from 'numfmt'
 import type { DataFile } from '../corpus/data-file.js'
+import type { Records } from '../formats/records.js'
 import type { Row } from '../formats/table-dialect.js'
 import { Archive } from './archive.js'
 import { inFont, NotationWriter, type Script, scriptOf } from './notation.js'
 import { lettersOf } from './numerals.js'
 import { type Grow, sizeLimit } from './unreadable.js'
-import { type Attributes, elements, mainPartOf, relationsOf, walk } from './xml.js'
+import { type Attributes, elements, mainPartOf, openOffice, walk } from './xml.js'
 
 export interface Sheet {
   readonly name: string
@@ -16,14 +17,8 @@ export interface Sheet {
   readonly uncalculated?: { readonly address: string; readonly isHeading: boolean }
 }
 
-interface SheetReading {
-  /** The places of the columns that are read if this row has the headings; otherwise empty. */
-  readonly columnsIn: (row: Row) => readonly number[]
-  /** The places of the columns, under these headings, whose cells are wanted as they are stored. */
-  readonly keptIn: (row: Row) => readonly number[]
-}
-
-interface Workbook extends SheetReading {
+interface Workbook {
+  readonly records: Records
   readonly archive: Archive
   readonly strings: readonly (readonly Run[])[]
   readonly styles: readonly { readonly format?: string; readonly font?: string }[]
@@ -33,23 +28,15 @@ interface Workbook extends SheetReading {
   readonly grow: Grow
 }
 
-export async function* sheetsOf(
-  file: DataFile,
-  reading: SheetReading,
-): AsyncGenerator<Sheet, void, undefined> {
-  const archive = await Archive.open(file)
-  const main = await mainPartOf(archive)
-  const related = await relationsOf(archive, main)
-  const [strings, styles] = ['sharedStrings', 'styles'].map((kind) =>
-    related.find(({ type, path }) => type === kind && archive.has(path)),
-  )
+export async function* sheetsOf(file: DataFile, records: Records): AsyncGenerator<Sheet, void, undefined> {
+  const { archive, main, related, partOf } = await openOffice(file)
   const isSet = async (element: string, flag: string) =>
     (await elements(archive, main, element)).some((attributes) => /1|true/.test(attributes[flag] ?? ''))
   const book: Workbook = {
-    ...reading,
+    records,
     archive,
-    strings: strings === undefined ? [] : await stringsOf(archive, strings.path),
-    styles: styles === undefined ? [] : await stylesOf(archive, styles.path),
+    strings: await stringsOf(archive, partOf('sharedStrings')),
+    styles: await stylesOf(archive, partOf('styles')),
     isFrom1904: await isSet('workbookPr', 'date1904'),
     asksToCalculate: await isSet('calcPr', 'fullCalcOnLoad'),
     grow: sizeLimit(file.name),
@@ -116,7 +103,7 @@ function shownText({ grow }: Workbook, runs: readonly Run[], cellFont?: string):
   return builder.text()
 }
 
-async function stringsOf(archive: Archive, part: string): Promise<Workbook['strings']> {
+async function stringsOf(archive: Archive, part?: string): Promise<Workbook['strings']> {
   const strings: (readonly Run[])[] = []
   const runs = new Runs()
   await walk(archive, part, {
@@ -138,7 +125,7 @@ const builtIn = {
 /** The maximum length of a number format in Excel. */
 const maxFormat = 255
 
-async function stylesOf(archive: Archive, part: string): Promise<Workbook['styles']> {
+async function stylesOf(archive: Archive, part?: string): Promise<Workbook['styles']> {
   const codes = new Map<string, string>(Object.entries(builtIn))
   const fonts: (string | undefined)[] = []
   const styles: { numFmtId: string; font?: string }[] = []
@@ -174,19 +161,32 @@ interface Grid {
   readonly uncalculated: readonly Place[]
 }
 
+/** The places of the columns that are read if this row has the headings; otherwise empty. */
+function columnsIn({ records }: Workbook, row: Row): readonly number[] {
+  const place = records.textColumn(row)
+  const names = new Set(records.chatColumns(row).map((name) => name.trim()))
+  return row.flatMap((name, at) => (at === place || names.has(name.trim()) ? [at] : []))
+}
+
+/** The places of the columns, under these headings, whose cells are wanted as they are stored. */
+function keptIn({ records }: Workbook, row: Row): readonly number[] {
+  const kept = records.keptColumns(row)
+  return row.flatMap((name, at) => (kept.includes(name) ? at : []))
+}
+
 async function tableOf(book: Workbook, part: string): Promise<Omit<Sheet, 'name'>> {
   const grid = await gridOf(book, part)
   const { rows, numbers, columns } = grid
-  const findHeadings = () => rows.findIndex((row) => book.columnsIn(row).length > 0)
+  const findHeadings = () => rows.findIndex((row) => columnsIn(book, row).length > 0)
   const first = findHeadings()
-  for (const place of first < 0 ? [] : book.keptIn(rows[first]))
+  for (const place of first < 0 ? [] : keptIn(book, rows[first]))
     for (let at = first + 1; at < rows.length; at++)
       rows[at][place] = grid.stored[at]?.get(columns[place]) ?? rows[at][place]
   fillMerged(grid, first, book.grow)
   // Headings that take two rows may be complete only now.
   const headings = findHeadings()
   const isHeading = headings < 0
-  const read = new Set(isHeading ? [] : book.columnsIn(rows[headings]).map((at) => columns[at]))
+  const read = new Set(isHeading ? [] : columnsIn(book, rows[headings]).map((at) => columns[at]))
   const cell = grid.uncalculated.find(({ row, column }) =>
     isHeading ? row <= (numbers[0] ?? row) : row > numbers[headings] && read.has(column),
   )

@@ -2,7 +2,8 @@
 import { posix } from 'node:path'
 import { Parser } from 'htmlparser2'
 import { decodeWith, markedEncoding } from '../../base/node/text-encoding.js'
-import type { Archive } from './archive.js'
+import type { DataFile } from '../corpus/data-file.js'
+import { Archive } from './archive.js'
 import { maxDepth, tooDeep } from './unreadable.js'
 
 export type Attributes = Readonly<Record<string, string | undefined>>
@@ -25,7 +26,9 @@ function withLocalNames(attributes: Record<string, string>): Attributes {
   return attributes
 }
 
-export async function walk(archive: Archive, part: string, visit: Visitor): Promise<void> {
+/** @param part undefined for an optional one that the archive lacks */
+export async function walk(archive: Archive, part: string | undefined, visit: Visitor): Promise<void> {
+  if (part === undefined) return
   const { skip = [] } = visit
   const open: string[] = []
   let skipped = 0
@@ -68,7 +71,7 @@ export const linked = (part: string, target: string): string =>
   posix.resolve('/', posix.dirname(part), target).slice(1)
 
 /** The parts of an Office document that one of them refers to. */
-export async function relationsOf(archive: Archive, part: string) {
+async function relationsOf(archive: Archive, part: string) {
   const list = linked(part, `_rels/${posix.basename(part)}.rels`)
   const all = archive.has(list) ? await elements(archive, list, 'Relationship') : []
   return all.map(({ Id, Type = '', Target = '' }) => ({
@@ -82,4 +85,13 @@ export async function mainPartOf(archive: Archive): Promise<string> {
   const main = (await relationsOf(archive, '')).find(({ type }) => type === 'officeDocument')
   if (main === undefined) throw new Error('its main part is missing')
   return main.path
+}
+
+/** Opens a Word or Excel file. `partOf` finds an optional part, such as its styles. */
+export async function openOffice(file: DataFile) {
+  const archive = await Archive.open(file)
+  const main = await mainPartOf(archive)
+  const related = await relationsOf(archive, main)
+  const partOf = (kind: string) => related.find(({ type, path }) => type === kind && archive.has(path))?.path
+  return { archive, main, related, partOf }
 }

@@ -2,18 +2,13 @@
 // length in it, so that a damaged one could exhaust memory. Here each length is checked against the actual
 // number of bytes.
 
-export interface ArrowHead {
-  readonly bodyBytes: number
-  readonly kind: 'rows' | 'other'
-}
-
 /** Arrow's numbers for kinds of messages. */
 const [schema, dictionary, recordBatch] = [1, 2, 3]
 /** Arrow's number for the union type, which lists other types. */
 const union = 14
 
 /** @throws Error if it is inconsistent */
-export function arrowHead(bytes: Uint8Array): ArrowHead {
+export function arrowHead(bytes: Uint8Array): { readonly bodyBytes: number; readonly hasRows: boolean } {
   const head = new FlatBuffer(bytes)
   const message = head.tableAt(0)
   const kind = message.byte(1)
@@ -22,7 +17,7 @@ export function arrowHead(bytes: Uint8Array): ArrowHead {
   if (kind === schema) checkFields(content, 1)
   if (kind === dictionary) checkBatch(content.table(1), bodyBytes)
   if (kind === recordBatch) checkBatch(content, bodyBytes)
-  return { bodyBytes, kind: kind === recordBatch ? 'rows' : 'other' }
+  return { bodyBytes, hasRows: kind === recordBatch }
 }
 
 /** Checks the fields of a schema, or those nested in a field. */

@@ -4,7 +4,7 @@ import { type DataType, type StructType, Type, tableFromIPC } from '@uwdata/flec
 import type { Fields } from '../chat/conversation.js'
 import type { DataFile } from '../corpus/data-file.js'
 import { dataError } from '../data-error.js'
-import { type ArrowHead, arrowHead } from './arrow-head.js'
+import { arrowHead } from './arrow-head.js'
 import { featuresKey } from './class-names.js'
 import type { Rows } from './document.js'
 import { exactDay, exactDecimal, exactTime } from './kept-cells.js'
@@ -16,8 +16,7 @@ const magicBytes = 8
 /** Larger than any batch of rows that libraries write. */
 const maxMessageBytes = 2 ** 30
 
-/** Arrow's numbers for list types. */
-const lists: readonly number[] = [12, 21]
+const lists: readonly number[] = [Type.List, Type.LargeList]
 
 /**
  * The texts of one column, a batch of rows at a time.
@@ -27,8 +26,8 @@ const lists: readonly number[] = [12, 21]
 export async function* textsOfArrow(file: DataFile, records: Records): Rows {
   /** The schema and dictionaries needed to decode the batches. */
   const before: Uint8Array[] = []
-  for await (const { message, kind } of messagesOf(file)) {
-    if (kind !== 'rows') {
+  for await (const { message, hasRows } of messagesOf(file)) {
+    if (!hasRows) {
       before.push(message)
       continue
     }
@@ -103,16 +102,11 @@ function exactValue(value: unknown, type: DataType): unknown {
   }
 }
 
-interface Message {
-  readonly message: Uint8Array
-  readonly kind: ArrowHead['kind']
-}
-
 /**
  * Each message starts with a marker and the length of its header, which gives the length of the body (Arrow
  * IPC streaming format).
  */
-async function* messagesOf(file: DataFile): AsyncGenerator<Message, void, undefined> {
+async function* messagesOf(file: DataFile): AsyncGenerator<{ message: Uint8Array; hasRows: boolean }> {
   const { bytes, read } = file
   const start = Buffer.from(await read(0, Math.min(bytes, magicBytes))).toString('latin1')
   for (let at = start.startsWith(magic) ? magicBytes : 0; at + 8 <= bytes;) {
@@ -121,9 +115,9 @@ async function* messagesOf(file: DataFile): AsyncGenerator<Message, void, undefi
     const end = at + 8 + headBytes
     if (headBytes < 0 || end > bytes) throw truncated(file)
     const head = await read(at + 8, end)
-    const { bodyBytes, kind } = orReadError(file, () => arrowHead(head))
+    const { bodyBytes, hasRows } = orReadError(file, () => arrowHead(head))
     if (!(bodyBytes >= 0 && bodyBytes <= maxMessageBytes) || end + bodyBytes > bytes) throw truncated(file)
-    yield { message: await read(at, end + bodyBytes), kind }
+    yield { message: await read(at, end + bodyBytes), hasRows }
     at = end + bodyBytes
   }
 }

@@ -2,16 +2,13 @@
 // in the metadata of its Parquet and Arrow files.
 import { isObject } from '../../base/records.js'
 import { type Fields, UnusableConversation } from '../chat/conversation.js'
-import { asJson } from '../chat/values.js'
+import { asJson, fieldsOf } from '../chat/values.js'
 
 export const featuresKey = 'huggingface'
 
 /** The feature of each column; empty if the metadata has none. */
-export function featuresIn(metadata = ''): Fields {
-  const parsed = asJson(metadata)
-  const features = isObject(parsed) && isObject(parsed.info) ? parsed.info.features : null
-  return isObject(features) ? features : {}
-}
+export const featuresIn = (metadata = ''): Fields =>
+  fieldsOf(fieldsOf(fieldsOf(asJson(metadata)).info).features)
 
 /** The same features, in which each class is named by its number. */
 export const withNumbersAsNames = (features: Fields): Fields =>

@@ -19,9 +19,8 @@ export const spelled = (names: readonly string[], wanted: string): string | unde
 /** The value of that column in a record, with the same tolerance. */
 export function fieldOf(fields: Readonly<Record<string, unknown>>, wanted: string): unknown {
   if (Object.hasOwn(fields, wanted)) return fields[wanted]
-  const names = Object.keys(fields)
-  const place = columnIn(names, wanted)
-  return place === undefined ? undefined : fields[names[place]]
+  const name = spelled(Object.keys(fields), wanted)
+  return name === undefined ? undefined : fields[name]
 }
 
 /** Lists column names for a message. They are shortened, because a row mistaken for the header may be long. */

@@ -2,6 +2,7 @@
 
 import { TextDecoder } from 'node:util'
 import { markedEncoding } from '../../base/node/text-encoding.js'
+import { asJson } from '../chat/values.js'
 import type { DataFile, FileFormat } from '../corpus/data-file.js'
 import { dataError } from '../data-error.js'
 import { documentFormat, drawingOf } from '../documents/detect.js'
@@ -105,11 +106,7 @@ function jsonForm(text: string, isOneDocument: boolean): FileFormat {
 /** Whether the first line is JSON, or opens a JSON value. Source code or a letter may also begin with a brace. */
 function hasRecords(text: string): boolean {
   const [first] = text.trimStart().split(/\r\n?|\n/, 1)
-  try {
-    return isUnclosed(first) || Boolean(JSON.parse(first))
-  } catch {
-    return false
-  }
+  return isUnclosed(first) || Boolean(asJson(first))
 }
 
 /** Whether it can be read starting at any line. */

@@ -2,44 +2,38 @@
 import type { ColumnPair } from '../../protocol/ports/corpus-summary.js'
 import type { LearnedLayout } from '../../protocol/swarmfile/data-layout.js'
 import { UnusableConversation } from '../chat/conversation.js'
+import type { ChatRendering } from '../chat/documents.js'
 import { conversationsOfChat } from '../chat/whatsapp.js'
 import type { DataFile, FileFormat } from '../corpus/data-file.js'
 import { CorpusStats } from '../corpus/stats.js'
-import { dataError, emptyCorpusError, isDamage, MissingColumn, noTextIn, skippedFor } from '../data-error.js'
+import { dataError, isDamage, MissingColumn, noTextIn, skippedFor } from '../data-error.js'
 import { textsOfDocument } from '../documents/read.js'
 import { mentionsEndToken } from '../tokenizers/special-tokens.js'
-import type { Tokenizer } from '../tokenizers/tokenizer.js'
 import { type ByteStream, openBytes } from './bytes.js'
 import { formatOf } from './detect-format.js'
 import { type DocumentPart, type DocumentStream, type Row, type Rows, wholeDocument } from './document.js'
 import { utf8Of } from './encoding.js'
 import type { FilePart } from './file-part.js'
 import { textsOfLines } from './json-lines.js'
-import { textsOfList, textsOfValues } from './json-list.js'
+import { textsOfJson } from './json-list.js'
 import { withTreesJoined } from './message-trees.js'
 import { messengerError, messengerWarning } from './messengers.js'
 import { streamWithoutNoise, withoutEmbedded, withoutNoise } from './noise.js'
 import { Records } from './records.js'
 import type { Templates } from './selectors.js'
 
-export interface Reading extends Pick<LearnedLayout, 'speaker' | 'noise' | 'classes'> {
+export interface Reading
+  extends Partial<ChatRendering>,
+    Pick<LearnedLayout, 'speaker' | 'noise' | 'classes'> {
   /** The column with the text, for tables, JSON, Parquet and Arrow. */
   readonly column: string
   /** The columns of prompts and answers, which are read instead. */
   readonly pair?: ColumnPair
-  /** Set when reading for a tokenizer. Conversations are then kept even if the template cannot render all parts. */
-  readonly isForTokenizer?: boolean
-  /** The chat template that turns conversations into text; ChatML if omitted. */
-  readonly template?: string
-  /** Whether to warn of what will differ in the programs that run an export. */
-  readonly checksExport?: boolean
   /** The part to read, if the file is Parquet. */
   readonly part?: FilePart
-  /** Receives what is found. */
-  readonly found?: CorpusStats
-  /** The tokenizer that conversations are written for, if it is known. */
-  readonly tokenizer?: Tokenizer
 }
+
+type CountedReading = Reading & Pick<ChatRendering, 'found'>
 
 /** The name of each format. */
 const names: Readonly<Record<FileFormat['kind'], string>> = {
@@ -136,11 +130,8 @@ function cleaned(row: Row, found: CorpusStats): Row {
 let chat: typeof import('../chat/documents.js') | undefined
 
 /** Converts a row to documents. A blank text or a skipped conversation gives none. */
-async function documentsIn(
-  row: Row,
-  file: DataFile,
-  { template, found, tokenizer, isForTokenizer, checksExport }: Reading & { readonly found: CorpusStats },
-): Promise<readonly DocumentPart[]> {
+async function documentsIn(row: Row, file: DataFile, reading: CountedReading): Promise<DocumentPart[]> {
+  const { found, tokenizer } = reading
   if (typeof row === 'string') {
     const hasText = row.trim() !== ''
     found.row(hasText)
@@ -154,13 +145,7 @@ async function documentsIn(
   }
   found.readsAs(file.name, { column: row.column })
   chat ??= await import('../chat/documents.js')
-  const documents = chat.documentsOfChat(row, {
-    template,
-    tokenizer,
-    found,
-    checksExport,
-    isForTokenizer,
-  })
+  const documents = chat.documentsOfChat(row, reading)
   if (documents.length > 0) found.row(true)
   return documents
 }
@@ -179,7 +164,7 @@ async function* textsOf(
   file: DataFile,
   form: FileFormat,
   bytes: () => ByteStream,
-  { column, pair, speaker, classes, part, found }: Reading & { readonly found: CorpusStats },
+  { column, pair, speaker, classes, part, found }: CountedReading,
   given?: Records,
 ): Rows {
   const onColumn = (name: string) => found.readsAs(file.name, { column: name })
@@ -194,11 +179,9 @@ async function* textsOf(
       onColumn(column)
       return yield* textsOfLines(file, bytes(), records)
     case 'json-list':
-      onColumn(column)
-      return yield* textsOfList(file, bytes(), records)
     case 'json-values':
       onColumn(column)
-      return yield* textsOfValues(file, bytes(), records)
+      return yield* textsOfJson(form.kind === 'json-list' ? 'element' : 'record', file, bytes(), records)
     // Loaded only when needed, because of their packages.
     case 'html':
       yield await (await import('./html.js')).textOfHtml(bytes(), { path: file.name })
@@ -244,7 +227,8 @@ export function withoutText(source: string, { files, blank, dropped, skipped, ac
       `${source} has only noise: ${account.noise.map(({ what }) => `${what}s`).join(', ')}`,
       'choose another dataset; --noise keep trains on base64, SVG and pasted headers as they are',
     )
-  if (column === undefined) return emptyCorpusError(source)
+  if (column === undefined)
+    return dataError(`the corpus ${source} is empty`, 'choose a file or folder that contains text')
   return dataError(
     blank > 0
       ? `the corpus ${source} has no text in \`${column}\`: all of its ${blank} rows are blank there`

@@ -1,7 +1,7 @@
 // Converts text to UTF-8 with Unix line endings, whatever encoding and line endings it was saved with.
 import { isAscii, isUtf8 } from 'node:buffer'
 import { markedEncoding } from '../../base/node/text-encoding.js'
-import { dataError, notTextError, zeroByteError } from '../data-error.js'
+import { dataError, notTextError } from '../data-error.js'
 import { type ByteStream, continued } from './bytes.js'
 
 export interface EncodedText {
@@ -121,7 +121,11 @@ const firstWrong = (bytes: Uint8Array): number =>
 
 function refuseZeros(name: string, bytes: Uint8Array, offset: number): void {
   const zero = bytes.indexOf(0)
-  if (zero >= 0) throw zeroByteError(name, offset + zero)
+  if (zero < 0) return
+  throw dataError(
+    `${name} has a zero at byte ${offset + zero}, which text never contains`,
+    "remove the zeros, for example with `tr -d '\\000'`; if the file is not text, leave it out",
+  )
 }
 
 /** Converts the line endings of Windows and the classic Mac OS to newlines. */

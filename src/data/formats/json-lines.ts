@@ -14,22 +14,15 @@ const newline = 0x0a
  * @throws UserError naming the line if one is not an object with a text or a conversation
  */
 export async function* textsOfLines(file: DataFile, bytes: ByteStream, records: Records): Rows {
-  let number = 0
-  for await (const line of linesOf(file, bytes)) {
-    number += 1
-    yield* textsOfRecord({ file, of: 'line', number }, line, records)
-  }
-}
-
-/** Lines without their newline; the last one may lack it. */
-async function* linesOf(file: DataFile, bytes: ByteStream): AsyncGenerator<Uint8Array, void, undefined> {
   let pieces: Uint8Array[] = []
   let pending = 0
   let number = 1
   for await (const chunk of bytes) {
     let start = 0
     for (let end = chunk.indexOf(newline); end >= 0; end = chunk.indexOf(newline, start)) {
-      yield joined(pieces, chunk.subarray(start, end))
+      const last = chunk.subarray(start, end)
+      const line = pieces.length === 0 ? last : Buffer.concat([...pieces, last])
+      yield* textsOfRecord({ file, of: 'line', number }, line, records)
       pieces = []
       pending = 0
       start = end + 1
@@ -39,8 +32,6 @@ async function* linesOf(file: DataFile, bytes: ByteStream): AsyncGenerator<Uint8
     pending += chunk.length - start
     checkLength({ file, of: 'line', number }, pending)
   }
-  if (pending > 0) yield joined(pieces, new Uint8Array(0))
+  // The last line may lack its newline.
+  if (pending > 0) yield* textsOfRecord({ file, of: 'line', number }, Buffer.concat(pieces), records)
 }
-
-const joined = (pieces: readonly Uint8Array[], last: Uint8Array): Uint8Array =>
-  pieces.length === 0 ? last : Buffer.concat([...pieces, last])

@@ -4,7 +4,7 @@ import type { DataFile } from '../corpus/data-file.js'
 import { dataError } from '../data-error.js'
 import type { ByteStream } from './bytes.js'
 import type { Rows } from './document.js'
-import { checkLength, nameOf, textsOfRecord } from './json-record.js'
+import { checkLength, nameOf, type RecordLocation, textsOfRecord } from './json-record.js'
 import { Nesting } from './nesting.js'
 import type { Records } from './records.js'
 
@@ -12,11 +12,8 @@ import type { Records } from './records.js'
 const blank = new Set(Buffer.from(' \t\r\n\ufeff'))
 const isBlank = (bytes: Uint8Array): boolean => bytes.every((byte) => blank.has(byte))
 
-export const textsOfList = (file: DataFile, bytes: ByteStream, records: Records): Rows =>
-  textsOf('element', file, bytes, records)
-
-export const textsOfValues = (file: DataFile, bytes: ByteStream, records: Records): Rows =>
-  textsOf('record', file, bytes, records)
+/** An element of a list, or one of several top-level records. */
+type Unit = 'element' | 'record'
 
 /**
  * Divides a list at its top-level commas, or a file into its top-level values.
@@ -24,7 +21,7 @@ export const textsOfValues = (file: DataFile, bytes: ByteStream, records: Record
  * @param bytes content of the file, decompressed
  * @throws UserError naming the first that is neither a string nor an object with a text
  */
-async function* textsOf(of: 'element' | 'record', file: DataFile, bytes: ByteStream, records: Records): Rows {
+export async function* textsOfJson(of: Unit, file: DataFile, bytes: ByteStream, records: Records): Rows {
   const nesting = new Nesting()
   let pieces: Uint8Array[] = []
   let pending = 0
@@ -57,13 +54,13 @@ async function* textsOf(of: 'element' | 'record', file: DataFile, bytes: ByteStr
   if (!isBlank(Buffer.concat(pieces))) throw trailingContent({ file, of, number })
 }
 
-const unfinished = ({ name }: DataFile, of: 'element' | 'record'): Error =>
+const unfinished = ({ name }: DataFile, of: Unit): Error =>
   dataError(
     `${name} ends in the middle of its ${of === 'element' ? 'list' : 'last record'}`,
     'download or write the file again: part of it is missing',
   )
 
-const trailingContent = (place: { file: DataFile; of: 'element' | 'record'; number: number }): Error =>
+const trailingContent = (place: RecordLocation): Error =>
   dataError(
     place.of === 'element'
       ? `${place.file.name} continues after the end of its list`

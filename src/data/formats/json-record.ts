@@ -1,5 +1,6 @@
 // Extracts the texts of one JSON record: a line, an element of a list, or an object that spans several lines.
-import { isObject } from '../../base/records.js'
+import { isUtf8 } from 'node:buffer'
+import { isObject, mapValues } from '../../base/records.js'
 import { type Fields, UnusableConversation } from '../chat/conversation.js'
 import { hasUsualRoles, listIn } from '../chat/messages.js'
 import type { DataFile } from '../corpus/data-file.js'
@@ -10,6 +11,7 @@ import { filledIn, type Records } from './records.js'
 
 /** Longer than any document: a larger record means that the file is something else. */
 const maxRecordBytes = 64 * 2 ** 20
+const utf8 = new TextDecoder()
 
 /** The position of a record, for error messages. */
 export interface RecordLocation {
@@ -31,7 +33,8 @@ const areTexts = (values: readonly unknown[]): values is readonly string[] =>
  * @throws UserError if it is neither an object with a text nor a conversation
  */
 export function textsOfRecord(place: RecordLocation, record: Uint8Array, records: Records): readonly Row[] {
-  const json = decode(place, record)
+  if (!isUtf8(record)) throw notTextError(place.file.name, `invalid byte in ${nameOf(place)}`)
+  const json = utf8.decode(record)
   if (place.of === 'line' && json.trim() === '') return []
   const parsed = parse(place, records.prepareJson(json))
   // A record may be just a string, or just the messages.
@@ -99,10 +102,7 @@ function tableIn(fields: Fields): readonly Fields[] | undefined {
 const areRecords = (value: unknown): value is readonly Fields[] =>
   Array.isArray(value) && value.every(isObject)
 
-const firstRowOf = (fields: Fields): Fields =>
-  Object.fromEntries(
-    Object.entries(fields).map(([name, values]) => [name, Object.values(values as object)[0]]),
-  )
+const firstRowOf = (fields: Fields): Fields => mapValues(fields, (all) => Object.values(all as object)[0])
 
 /** Turns columns into rows. */
 function rowsOf(fields: Fields): readonly Fields[] {
@@ -179,20 +179,12 @@ function withoutText(place: RecordLocation, fields: Fields, records: Records): E
   )
 }
 
-function decode(place: RecordLocation, record: Uint8Array): string {
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(record)
-  } catch {
-    throw notTextError(place.file.name, `invalid byte in ${nameOf(place)}`)
-  }
-}
-
 function parse(place: RecordLocation, json: string): unknown {
   try {
     return JSON.parse(json)
   } catch (cause) {
     const mended = withoutNaN(json)
-    if (mended !== null) return parse(place, mended)
+    if (mended !== json) return parse(place, mended)
     throw dataError(
       `${nameOf(place)} is not JSON: ${(cause as Error).message}`,
       'write each document as {"text": "..."}, one per line or all in one list; if the file is plain text, rename it to .txt',
@@ -201,16 +193,9 @@ function parse(place: RecordLocation, json: string): unknown {
   }
 }
 
-/**
- * Replaces NaN and Infinity, which Python writes but JSON does not allow, with null. Returns null if there
- * are none.
- */
-function withoutNaN(json: string): string | null {
-  const mended = json.replace(/"(?:[^"\\]|\\.)*"|-?\b(?:NaN|Infinity)\b/g, (found) =>
-    found.startsWith('"') ? found : 'null',
-  )
-  return mended === json ? null : mended
-}
+/** Replaces NaN and Infinity, which Python writes but JSON does not allow, with null. */
+const withoutNaN = (json: string): string =>
+  json.replace(/"(?:[^"\\]|\\.)*"|-?\b(?:NaN|Infinity)\b/g, (one) => (one.startsWith('"') ? one : 'null'))
 
 /** @throws UserError if a record is longer than a document may be */
 export function checkLength(place: RecordLocation, bytes: number): void {

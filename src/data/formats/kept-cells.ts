@@ -1,6 +1,6 @@
 // Carries the columns that a model does not read from a dataset to its predictions, without rounding them.
 import { isUtf8 } from 'node:buffer'
-import { isObject } from '../../base/records.js'
+import { isObject, mapValues } from '../../base/records.js'
 
 /** A number that JavaScript would change travels as its digits, after this character, which no text has. */
 const DIGITS = '\ufffe'
@@ -23,9 +23,7 @@ export function withPlainNumbers(value: unknown, depth = 0): unknown {
   if (digits !== undefined) return depth === 1 && /^-?\d{16,}$/.test(digits) ? digits : Number(digits)
   if (Array.isArray(value)) return value.map((item) => withPlainNumbers(item, depth + 1))
   if (!isObject(value) || value instanceof Date || ArrayBuffer.isView(value)) return value
-  return Object.fromEntries(
-    Object.entries(value).map(([key, item]) => [key, withPlainNumbers(item, depth + 1)]),
-  )
+  return mapValues(value, (item) => withPlainNumbers(item, depth + 1))
 }
 
 /** @param scale the digits after the decimal point */

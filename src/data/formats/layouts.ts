@@ -2,6 +2,7 @@
 // a row into a form that chat/record.ts knows: it evaluates paths and templates, and resolves classes and choices.
 import { filterKeys, isObject } from '../../base/records.js'
 import type { ColumnPair } from '../../protocol/ports/corpus-summary.js'
+import type { LearnedLayout } from '../../protocol/swarmfile/data-layout.js'
 import { type Conversation, type Fields, UnusableConversation } from '../chat/conversation.js'
 import { listIn, onlyRead, textOf } from '../chat/messages.js'
 import {
@@ -43,16 +44,16 @@ export interface Layout {
   readonly read: (fields: Fields, features: Fields) => Row | null
 }
 
-export interface LayoutRequest {
-  readonly column: string
+/** If `classes` is `numbers`, the number of a choice stays a number too, instead of becoming its letter. */
+export interface LayoutRequest extends Pick<LearnedLayout, 'classes'> {
+  /** The columns of prompts and answers, if the user named them. */
   readonly pair?: ColumnPair
+  /** The parsed templates among the column options. */
   readonly templates?: Templates
-  /** Whether the number of a choice stays a number instead of becoming its letter. */
-  readonly keepsNumbers?: boolean
 }
 
-export function layoutFor(names: readonly string[], request: LayoutRequest): Layout {
-  const { column, pair, templates } = request
+export function layoutFor(names: readonly string[], column: string, request: LayoutRequest): Layout {
+  const { pair, templates } = request
   if (pair !== undefined) return namedLayout(names, pair, request)
   if (column !== usualColumn) return columnLayout(names, selectorOf(names, column, templates))
   if (isMessageTree(names))
@@ -90,8 +91,9 @@ function columnLayout(names: readonly string[], selector: Selector): Layout {
 function namedLayout(
   names: readonly string[],
   named: ColumnPair,
-  { templates, keepsNumbers }: LayoutRequest,
+  { templates, classes }: LayoutRequest,
 ): Layout {
+  const keepsNumbers = classes === 'numbers'
   const { promptColumn, answerColumn } = named
   const wanted = templates?.has(promptColumn) ? [promptColumn] : listed(names, promptColumn)
   const all = [answerColumn, ...wanted].map((one) => selectorOf(names, one, templates))
@@ -207,7 +209,8 @@ function appendChoices(
 }
 
 /** For usual column names, which need no option. */
-function usualLayout(names: readonly string[], { keepsNumbers }: LayoutRequest): Layout {
+function usualLayout(names: readonly string[], { classes }: LayoutRequest): Layout {
+  const keepsNumbers = classes === 'numbers'
   const known = chatColumns(names, usualColumn)
   const options = choiceColumns(names)
   const others = names.filter((name) => !options.includes(name))

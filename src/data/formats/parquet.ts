@@ -68,27 +68,20 @@ export async function* idsOfParquet(
       yield Array.from(row[column] ?? [], Number).filter((_, i) => Number(row.attention_mask?.[i] ?? 1) !== 0)
 }
 
-interface Columns {
-  /** The column with the text, as spelled in the file; null if several columns form a conversation. */
-  readonly column: string | null
-  readonly columns: readonly string[]
-}
-
 const namesOf = (metadata: FileMetaData): readonly string[] =>
   parquetSchema(metadata).children.map(({ element }) => element.name)
 
-function columnsOf({ name }: DataFile, metadata: FileMetaData, records: Records): Columns {
+/** The columns to read, and the one with the text as the file spells it; null if they form a conversation. */
+function columnsOf({ name }: DataFile, metadata: FileMetaData, records: Records) {
   const { column } = records
   const names = namesOf(metadata)
   const { children } = parquetSchema(metadata)
-  const texts = children.filter(
-    ({ element }) => element.type === 'BYTE_ARRAY' && element.repetition_type !== 'REPEATED',
+  const texts = children.flatMap(({ element }) =>
+    element.type === 'BYTE_ARRAY' && element.repetition_type !== 'REPEATED' ? [element.name] : [],
   )
-  const found = records.textColumn(texts.map(({ element }) => element.name))
-  if (found !== undefined && records.allowsText(names)) {
-    const { name: text } = texts[found].element
-    return { column: text, columns: records.textColumns(text, names) }
-  }
+  const found = records.textColumn(texts)
+  if (found !== undefined && records.allowsText(names))
+    return { column: texts[found], columns: records.textColumns(texts[found], names) }
   const same = children.find(({ element }) => element.name === column)
   const chats =
     !records.allowsText(names) || same === undefined || same.children.length > 0
@@ -102,7 +95,7 @@ function columnsOf({ name }: DataFile, metadata: FileMetaData, records: Records)
         : `the column \`${column}\` of ${name} contains no text`,
     remedy:
       texts.length > 0
-        ? `say which column has the text, with --column or run.data.column: ${texts.map(({ element }) => element.name).join(', ')}`
+        ? `say which column has the text, with --column or run.data.column: ${texts.join(', ')}`
         : 'choose a file with a text column',
   })
 }

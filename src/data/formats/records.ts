@@ -1,6 +1,5 @@
 // Decides what the records of a file hold, a text or a conversation, in the same way for every format.
 import type { ColumnPair } from '../../protocol/ports/corpus-summary.js'
-import type { LearnedLayout } from '../../protocol/swarmfile/data-layout.js'
 import { type Fields, UnusableConversation } from '../chat/conversation.js'
 import { chatColumns, listColumn, orUnusable, questionAndAnswer, unusedField } from '../chat/record.js'
 import { isBookkeeping, isEmpty, plainRow, quoted } from '../chat/values.js'
@@ -10,16 +9,11 @@ import { parseCell } from './cells.js'
 import { featuresIn, withNumbersAsNames } from './class-names.js'
 import { columnIn, listOf, usualColumn } from './columns.js'
 import type { Row } from './document.js'
-import { type Layout, layoutFor } from './layouts.js'
+import { type Layout, type LayoutRequest, layoutFor } from './layouts.js'
 import { isMessageTree } from './message-trees.js'
 import { asOptions, likelyPair, pairRemedy } from './pairs.js'
-import type { Templates } from './selectors.js'
 
-export interface RecordsOptions extends Pick<LearnedLayout, 'classes'> {
-  /** The columns of prompts and answers, if the user named them. */
-  readonly pair?: ColumnPair
-  /** The parsed templates among the column options. */
-  readonly templates?: Templates
+export interface RecordsOptions extends LayoutRequest {
   /** Receives the fields beside a text. */
   readonly found?: CorpusStats
   /** Receives the name of the column with the text, as spelled in the file. */
@@ -27,13 +21,8 @@ export interface RecordsOptions extends Pick<LearnedLayout, 'classes'> {
 }
 
 export class Records {
-  readonly pair: ColumnPair | undefined
-  readonly onColumn: (name: string) => void
-  readonly #found: CorpusStats | undefined
   /** Why the other fields are not used, by their names: most files have the same ones in every row. */
   #latest = { key: '', why: '' }
-  readonly #keepsNumbers: boolean
-  readonly #templates: Templates | undefined
   #layout: { readonly key: string; readonly layout: Layout } | undefined
   #features: Fields = {}
   #nested: readonly string[] = []
@@ -41,13 +30,11 @@ export class Records {
   /** @param column the requested column; the default also stands for any conversation */
   constructor(
     readonly column: string,
-    { pair, templates, classes, found, onColumn = () => {} }: RecordsOptions = {},
-  ) {
-    this.pair = pair
-    this.onColumn = onColumn
-    this.#found = found
-    this.#keepsNumbers = classes === 'numbers'
-    this.#templates = templates
+    private readonly options: RecordsOptions = {},
+  ) {}
+
+  onColumn(name: string): void {
+    this.options.onColumn?.(name)
   }
 
   /**
@@ -59,22 +46,12 @@ export class Records {
   useSchema(nested: readonly string[], metadata?: string): void {
     this.#nested = nested
     const features = featuresIn(metadata)
-    this.#features = this.#keepsNumbers ? withNumbersAsNames(features) : features
+    this.#features = this.options.classes === 'numbers' ? withNumbersAsNames(features) : features
   }
 
   #layoutFor(names: readonly string[]): Layout {
     const key = names.join('\0')
-    const { column, pair } = this
-    if (this.#layout?.key !== key)
-      this.#layout = {
-        key,
-        layout: layoutFor(names, {
-          column,
-          pair,
-          templates: this.#templates,
-          keepsNumbers: this.#keepsNumbers,
-        }),
-      }
+    if (this.#layout?.key !== key) this.#layout = { key, layout: layoutFor(names, this.column, this.options) }
     return this.#layout.layout
   }
 
@@ -95,7 +72,7 @@ export class Records {
 
   /** Whether a column of text among these would be read as plain text. */
   allowsText(names: readonly string[]): boolean {
-    return this.pair === undefined && !(this.column === usualColumn && isMessageTree(names))
+    return this.options.pair === undefined && !(this.column === usualColumn && isMessageTree(names))
   }
 
   /** The place of the column with the text. */
@@ -124,7 +101,7 @@ export class Records {
     if (lacks !== undefined)
       return new MissingColumn(
         `${where} has no column ${quoted(lacks)}; it has ${listOf(names) || 'none'}`,
-        this.#templates?.size ? 'use those names, and in a template write _ for a space' : asPair,
+        this.options.templates?.size ? 'use those names, and in a template write _ for a space' : asPair,
       )
     return new MissingColumn(
       asText.message,
@@ -201,7 +178,8 @@ export class Records {
 
   /** Notes the fields that are not used because the text is in another one. */
   beside(name: string, names: readonly string[], rows = 1, example: Fields = {}): void {
-    if (this.#found === undefined) return
+    const { found } = this.options
+    if (found === undefined) return
     const plain = name.trim().toLowerCase()
     const isOther = (one: string) => one.trim().toLowerCase() !== plain && !isBookkeeping(one)
     const others = names.filter(isOther)
@@ -210,12 +188,12 @@ export class Records {
       this.#latest = { key, why: whyUnused(name, others) }
       // A column that is empty in this row may matter in others.
       const all = [...new Set([...Object.keys(example), ...others])].filter(isOther)
-      if (this.column === usualColumn && this.#found.suggested === undefined) {
+      if (this.column === usualColumn && found.suggested === undefined) {
         const pair = pairBeside(name, all, this.#nestedIn(example))
-        if (pair !== undefined && others.includes(pair.answerColumn)) this.#found.suggested = pair
+        if (pair !== undefined && others.includes(pair.answerColumn)) found.suggested = pair
       }
     }
-    for (const other of others) this.#found.leaveUnused({ what: quoted(other), why: this.#latest.why }, rows)
+    for (const other of others) found.leaveUnused({ what: quoted(other), why: this.#latest.why }, rows)
   }
 }
 

@@ -28,7 +28,6 @@ export async function* textsOfRows(
   form: TableDialect,
   records: Records,
 ): Rows {
-  const { onColumn } = records
   const above: Row[] = []
   let table: Table | null = null
   let number = 0
@@ -41,9 +40,10 @@ export async function* textsOfRows(
         yield table.textOf(row)
         continue
       }
-      table = Table.named(file, row, form, records)
-      if (table === null && above.push(row) > maxAbove) throw withoutColumn(file, above, records)
-      if (table?.name != null) onColumn(table.name)
+      const place = records.textColumn(row) ?? null
+      const isHeader = place !== null || records.chatColumns(row).length > 0
+      if (isHeader) table = new Table(file, row, form, records, place)
+      else if (above.push(row) > maxAbove) throw withoutColumn(file, above, records)
     }
   }
   if (table === null && above.some((row) => !isEmpty(row))) throw withoutColumn(file, above, records)
@@ -51,20 +51,12 @@ export async function* textsOfRows(
 
 /** A table whose column names are known. */
 class Table {
-  /** Name of the column with the text; null if several columns form a conversation. */
-  readonly name: string | null
   readonly #names: Row
   /** Whether each separator is followed by a space that does not belong to the cell. */
   readonly #isSpaced: boolean
 
-  /** Opens a table with this row as its header; null if it names no text or conversation columns. */
-  static named(file: DataFile, row: Row, form: TableDialect, records: Records): Table | null {
-    const place = records.textColumn(row)
-    if (place === undefined && records.chatColumns(row).length === 0) return null
-    return new Table(file, row, form, records, place ?? null)
-  }
-
-  private constructor(
+  /** @param place of the column with the text; null if several columns form a conversation */
+  constructor(
     private readonly file: DataFile,
     private readonly row: Row,
     private readonly form: TableDialect,
@@ -72,7 +64,7 @@ class Table {
     private readonly place: number | null,
   ) {
     this.#names = row.map((name) => name.trim()).map(distinctName)
-    this.name = place === null ? null : this.#names[place]
+    if (place !== null) records.onColumn(this.#names[place])
     this.#isSpaced = row.length > 1 && row.slice(1).every((name) => name.startsWith(' '))
   }
 

@@ -27,28 +27,18 @@ export async function* readAhead({ bytes, read }: DataFile): AsyncGenerator<Uint
   }
 }
 
-export interface ServedFile {
-  readonly name: string
-  readonly bytes: number
-  /** Fetches all bytes from `start` up to `end`. */
-  readonly fetch: (start: number, end: number) => Promise<Uint8Array>
-}
-
 /**
  * @param folder used for blocks of this file only
  * @param had receives the size of each block once it is available, from disk or from the server
  */
-export function cachedFile(
-  { name, bytes, fetch }: ServedFile,
-  folder: string,
-  had: (bytes: number) => void,
-): DataFile {
+export function cachedFile(remote: DataFile, folder: string, had: (bytes: number) => void): DataFile {
+  const { name, bytes } = remote
   /** The last block, because files are mostly read from front to back. */
   let last: { readonly index: number; readonly block: Promise<Uint8Array> } | null = null
   const blockAt = (index: number): Promise<Uint8Array> => {
     if (last?.index === index) return last.block
     const [start, end] = [index * blockBytes, Math.min(bytes, (index + 1) * blockBytes)]
-    const block = keptBlock(join(folder, String(index)), end - start, () => fetch(start, end))
+    const block = keptBlock(join(folder, String(index)), end - start, () => remote.read(start, end))
     last = { index, block }
     block.then(
       () => had(end - start),

@@ -22,17 +22,26 @@ import {
   pageOf,
   reasonOf,
 } from './endpoint.js'
-import { fileSchema, type ListedFile } from './listed-file.js'
 import { isCommit, type Repository } from './reference.js'
+
+/** A file on the hub, before it is fetched. */
+const fileSchema = z.object({
+  path: z.string(),
+  bytes: z.number().int().nonnegative(),
+  /** Hash of its content. */
+  id: z.string().regex(/^[0-9a-f]{40,64}$/),
+  /** Set if `id` is not such a hash, but derived from a mirror's own identifier. */
+  isUnhashed: z.boolean().optional(),
+})
+export type ListedFile = z.infer<typeof fileSchema>
 
 /** The contents of a commit. */
 const contentsSchema = z.object({ card: z.unknown(), files: z.array(fileSchema) })
-type Contents = z.infer<typeof contentsSchema>
 
 /** A commit and its contents. */
 export interface Commit {
   readonly revision: string
-  readonly contents: Contents
+  readonly contents: z.infer<typeof contentsSchema>
 }
 
 /** Selects the files to read by their paths. */
@@ -163,9 +172,6 @@ async function filesOf(
   return [...files.values()]
 }
 
-/** The pages for browsing them. */
-const shelves = { dataset: '/datasets', model: '/models' } as const
-
 const noRevision = (repository: Repository, place: HubEndpoint): UserError =>
   new NotOnHub(
     `the ${repository.type} ${repository.name} has no revision ${repository.revision}`,
@@ -191,7 +197,7 @@ function unavailable(repository: Repository, place: HubEndpoint, cause: unknown)
     )
   const remedy =
     token === undefined
-      ? `look for it at ${endpoint}${shelves[repository.type]}; if it is private or gated, ${LOG_IN}`
+      ? `look for it at ${endpoint}/${repository.type}s; if it is private or gated, ${LOG_IN}`
       : `look for it at ${pageOf(repository, place)}, and accept its conditions there if it has any; if your token has expired, ${LOG_IN}`
   return dataError(`there is no ${what} that you can access (${cause.statusCode})`, remedy, cause)
 }
@@ -203,13 +209,12 @@ function unavailable(repository: Repository, place: HubEndpoint, cause: unknown)
  * @throws UserError if the server gives none
  */
 async function requestDetails(repository: Repository, path: string, place: HubEndpoint): Promise<ListedFile> {
-  const { accessToken } = { accessToken: undefined, ...accessTo(place) }
   const answer = await place.fetch(addressOf(repository, path, place), {
     method: 'HEAD',
     headers: {
       // Otherwise the length may be that of the compressed response.
       'accept-encoding': 'identity',
-      ...(accessToken !== undefined && { authorization: `Bearer ${accessToken}` }),
+      ...(place.token !== undefined && { authorization: `Bearer ${place.token}` }),
     },
   })
   const { headers, status, url } = answer

@@ -1,6 +1,5 @@
 // The address of the Hugging Face hub, access to it, and the meaning of its errors.
 import { HubApiError } from '@huggingface/hub'
-import type { EnvHttpProxyAgent } from 'undici'
 import { proxySettings } from '../../base/node/proxy-settings.js'
 import { skeinCache } from '../../base/node/user-cache.js'
 import { UserError } from '../../base/user-error.js'
@@ -169,15 +168,11 @@ export async function fetchOf(
     headersTimeout: silenceMs,
     bodyTimeout: silenceMs,
   }
-  const dispatcher = checked(() => new undici.EnvHttpProxyAgent(options))
-  const ask = (input: string, init?: object) => undici.fetch(input, { ...init, dispatcher })
-  // undici's fetch is Node's, except that its types belong to another version.
-  return ask as unknown as typeof fetch
-}
-
-function checked(agent: () => EnvHttpProxyAgent): EnvHttpProxyAgent {
   try {
-    return agent()
+    const dispatcher = new undici.EnvHttpProxyAgent(options)
+    const ask = (input: string, init?: object) => undici.fetch(input, { ...init, dispatcher })
+    // undici's fetch is Node's, except that its types belong to another version.
+    return ask as unknown as typeof fetch
   } catch (cause) {
     throw dataError(
       `HTTPS_PROXY or HTTP_PROXY is not the address of a proxy: ${(cause as Error).message}`,

@@ -4,10 +4,9 @@ import type { LeftOut } from '../../protocol/ports/corpus-summary.js'
 import { type DataFile, indexPathOf } from '../corpus/data-file.js'
 import type { SplitRequest, Splits } from '../splits/choose-splits.js'
 import { cachedFile } from './cached-file.js'
-import { cachedContents, contentsOf, type Scope } from './contents.js'
+import { cachedContents, contentsOf, type ListedFile, type Scope } from './contents.js'
 import type { HubEndpoint } from './endpoint.js'
 import { orLastKnown } from './last-known.js'
-import type { ListedFile } from './listed-file.js'
 import { rangesOf } from './ranges.js'
 import type { Waiting } from './rate-limit.js'
 import { formatReference, type HubReference, type Repository } from './reference.js'
@@ -64,7 +63,7 @@ export async function openHubDataset(
   const byPath = new Map<string | null, ListedFile>(contents.files.map((file) => [file.path, file]))
   const opened = (file: ListedFile): HubFile => {
     const fetch = rangesOf(file, { ...repository, revision }, place)
-    const served = { name: `${dataset}/${file.path}`, bytes: file.bytes, fetch }
+    const served = { name: `${dataset}/${file.path}`, bytes: file.bytes, read: fetch }
     const beside = byPath.get(indexPathOf(file.path))
     const index = beside && opened(beside)
     return {

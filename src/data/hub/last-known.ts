@@ -48,16 +48,11 @@ async function knownCommits(repository: Repository, place: HubEndpoint): Promise
     'refs',
     repository.revision ?? 'main',
   )
-  const refs = await latestFirst([refOf(repository, place), theirs])
-  const commits = await Promise.all(refs.map((path) => readFile(path, 'utf8').catch(() => '')))
-  return commits.map((text) => text.trim()).filter(isCommit)
-}
-
-/** Sorts paths by modification time, the latest first, and drops those that do not exist. */
-async function latestFirst(paths: readonly string[]): Promise<readonly string[]> {
-  const found = await Promise.all(paths.map((path) => stat(path).catch(() => null)))
-  return paths
-    .flatMap((path, at) => (found[at] === null ? [] : [{ path, ms: found[at].mtimeMs }]))
-    .sort((a, b) => b.ms - a.ms)
-    .map(({ path }) => path)
+  const seen: { readonly commit: string; readonly ms: number }[] = []
+  for (const path of [refOf(repository, place), theirs]) {
+    const commit = (await readFile(path, 'utf8').catch(() => '')).trim()
+    const file = await stat(path).catch(() => null)
+    if (file !== null && isCommit(commit)) seen.push({ commit, ms: file.mtimeMs })
+  }
+  return seen.sort((a, b) => b.ms - a.ms).map(({ commit }) => commit)
 }

@@ -1,5 +1,6 @@
 // Names the forms of a model that skein does not read, on disk or on the hub, and says how to get one that it does.
 import * as z from 'zod'
+import { asJson } from '../chat/values.js'
 import type { DataFile } from '../corpus/data-file.js'
 
 /** What is wrong with a model, and what to do. */
@@ -150,15 +151,10 @@ async function hasPackedWeights({ files }: ModelFiles): Promise<boolean> {
   return false
 }
 
-/** Parses one of the model's JSON files; undefined if it is missing or invalid, which the loader reports later. */
+/** Parses one of the model's JSON files; null if it is missing or invalid, which the loader reports later. */
 async function jsonIn({ files }: ModelFiles, path: string): Promise<unknown> {
   const file = files.find(({ name }) => name === path)
-  const text = file === undefined ? '' : (await startOf(file)).toString()
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
+  return file === undefined ? null : asJson((await startOf(file)).toString())
 }
 
 /** The settings for preprocessing images, video or audio. skein only copies them to exports. */

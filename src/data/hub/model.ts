@@ -7,12 +7,11 @@ import { type DataFile, localFile } from '../corpus/data-file.js'
 import { dataError } from '../data-error.js'
 import { copyToCache, writeToCache } from './cache.js'
 import { cachedFile, readAhead } from './cached-file.js'
-import { contentsOf, type Needed } from './contents.js'
+import { contentsOf, type ListedFile, type Needed } from './contents.js'
 import type { Caches, HubEndpoint } from './endpoint.js'
 import type { Fetching, HubListener } from './hub.js'
 import { huggingFaceFolder } from './huggingface-home.js'
 import { orLastKnown } from './last-known.js'
-import type { ListedFile } from './listed-file.js'
 import {
   formatMarkersAmong,
   isPeftAmong,
@@ -57,11 +56,6 @@ const needed: Needed = (all) => {
 
 type Pinned = Repository & { readonly revision: string }
 
-interface Fetched {
-  readonly revision: string
-  readonly folder: string
-}
-
 /**
  * Fetches the missing files. An interrupted download is resumed.
  *
@@ -75,14 +69,14 @@ export async function fetchModel(
   fetching: Fetching,
   accept?: HubListener['accept'],
 ): Promise<string> {
-  const ask = async (): Promise<Fetched> => {
+  const ask = async () => {
     const { revision, contents } = await contentsOf(repository, place, needed)
     const pinned = { ...repository, revision }
     const folder = ownFolder(pinned, place)
     if (!(await hasModel(folder))) await download(pinned, needed(contents.files), place, fetching, accept)
     return { revision, folder }
   }
-  const kept = async (revision: string): Promise<Fetched | null> => {
+  const kept = async (revision: string) => {
     const pinned = { ...repository, revision }
     for (const folder of [ownFolder(pinned, place), snapshotOf(pinned, place)])
       if (await hasModel(folder)) return { revision, folder }
@@ -121,7 +115,7 @@ async function download(
   const open = async (file: ListedFile, had = (_: number) => {}): Promise<DataFile> => {
     const [name, copy] = [file.path, copies.get(file)]
     if (copy != null) return { ...(await localFile(copy)), name }
-    return cachedFile({ name, bytes: file.bytes, fetch: rangesOf(file, model, place) }, blocksOf(file), had)
+    return cachedFile({ name, bytes: file.bytes, read: rangesOf(file, model, place) }, blocksOf(file), had)
   }
   await checkForm(model, await Promise.all(listed.map((file) => open(file))))
   const config = listed.find(({ path }) => path === 'config.json')

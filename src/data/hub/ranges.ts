@@ -2,6 +2,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { downloadFile, type HubApiError } from '@huggingface/hub'
 import { NotOnHub, Outage } from '../data-error.js'
+import type { ListedFile } from './contents.js'
 import { reusingLink } from './download-link.js'
 import {
   accessTo,
@@ -14,7 +15,6 @@ import {
   isTimeout,
   reasonOf,
 } from './endpoint.js'
-import type { ListedFile } from './listed-file.js'
 import type { Repository } from './reference.js'
 
 /** Attempts per range. The waits between them add up to four seconds. */

@@ -2,14 +2,13 @@
 import { posix } from 'node:path'
 import picomatch from 'picomatch'
 import * as z from 'zod'
-import { UserError } from '../../base/user-error.js'
-import { dataError } from '../data-error.js'
+import { DataError, dataError } from '../data-error.js'
 import { decompressedName } from '../formats/bytes.js'
 import { asOptions } from '../formats/pairs.js'
 import { isTokenFileName } from '../formats/token-files.js'
 import { type ChosenSplits, chooseSplits, listed, type SplitRequest } from '../splits/choose-splits.js'
 import type { Candidate } from '../splits/split-names.js'
-import { isDescription, kindNamedIn } from '../splits/split-words.js'
+import { isDescription, kindForWord } from '../splits/split-words.js'
 
 const paths = z.union([z.string().transform((path) => [path]), z.array(z.string())])
 
@@ -183,7 +182,7 @@ function subsetsOf(files: readonly Listed[], configurations: readonly Configurat
 }
 
 /** Its remedy names the dataset's other parts. */
-export class NoText extends UserError {}
+export class NoText extends DataError {}
 
 function noTextIn(
   dataset: string,
@@ -192,11 +191,11 @@ function noTextIn(
   configurations: readonly Configuration[],
 ): Error {
   const message = `${dataset} has no text, JSON or Parquet${part === null ? '' : ` in ${part}`}`
-  if (part !== null && /^\w+$/.test(part) && kindNamedIn(part) !== null)
+  const words = part !== null && /^\w+$/.test(part) ? part.toLowerCase().split(/[^a-z]+/) : []
+  if (words.some(kindForWord))
     return dataError(message, `if that is a split, use hf://${dataset} with --split ${part}`)
   const parts = subsetsOf(files, configurations)
   return new NoText(
-    'data',
     message,
     parts === '' ? 'choose another dataset' : `name one of its parts, as in hf://${dataset}/PART: ${parts}`,
   )

@@ -21,9 +21,7 @@ export async function filesOf(folder: string): Promise<ReadFiles> {
   const isSecond = (name: string) => isCompressed(name) && names.includes(decompressedName(name))
   return async (pattern) => {
     const found = names.filter((name) => pattern.test(decompressedName(name)) && !isSecond(name))
-    const files: WholeFile[] = []
-    for (const name of found) files.push(await readWhole(join(folder, name)))
-    return files
+    return Array.fromAsync(found, (name) => readWhole(join(folder, name)))
   }
 }
 
@@ -37,7 +35,5 @@ async function namesIn(folder: string): Promise<string[]> {
 }
 
 async function readWhole(path: string): Promise<WholeFile> {
-  const pieces: Uint8Array[] = []
-  for await (const piece of openBytes(await localFile(path))) pieces.push(piece)
-  return { path, bytes: Buffer.concat(pieces) }
+  return { path, bytes: Buffer.concat(await Array.fromAsync(openBytes(await localFile(path)))) }
 }

@@ -24,15 +24,9 @@ export async function idxImages(folder: string, read: ReadFiles): Promise<Sample
       `${folder} has training images of ${train.shape.join(' x ')}, but test images of ${test.shape.join(' x ')}`,
       'keep the files of only one data set in the folder',
     )
-  const largest = [train, ...(test === null ? [] : [test])].map(({ labels }) =>
-    labels.reduce((a, b) => Math.max(a, b), 0),
-  )
-  return {
-    shape: [...train.shape, 1],
-    classes: Math.max(...largest) + 1,
-    train: train.set,
-    test: test?.set ?? null,
-  }
+  const largest = ({ labels }: Split) => labels.reduce((a, b) => Math.max(a, b), 0)
+  const classes = Math.max(largest(train), largest(test ?? train)) + 1
+  return { shape: [...train.shape, 1], classes, train: train.set, test: test?.set ?? null }
 }
 
 async function splitOf(folder: string, name: string, read: ReadFiles): Promise<Split | null> {

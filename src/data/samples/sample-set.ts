@@ -43,12 +43,8 @@ export async function splitSamples(
 }
 
 /** The test set for evaluating a trained model, or all samples if there is none. */
-export async function testSamples({
-  shape,
-  classes,
-  train,
-  test,
-}: SampleSplits): Promise<SplitInMemory<Uint16Array>> {
+export async function testSamples(splits: SampleSplits): Promise<SplitInMemory<Uint16Array>> {
+  const { shape, classes, train, test } = splits
   const heldOut = await recorded(test ?? train, elements(shape) + 1)
   return { train: new Uint16Array(), heldOut, vocabulary: classes, sample: shape }
 }

@@ -46,7 +46,7 @@ export async function examplesIn(
 }
 
 /** Hashes a text without its final newlines, since a file's last document has one more than its copies elsewhere. */
-const hashOfText = (bytes: Uint8Array): number =>
+export const hashOfText = (bytes: Uint8Array): number =>
   exampleHash(bytes.subarray(0, withoutLastNewlines(bytes, 0, bytes.length)))
 
 /**
@@ -64,18 +64,13 @@ function passageEnd(text: Text, begin: number, passageBytes: number): number {
   return begin + (best.at >= 0 ? best.at + 1 : characterStart(bytes, passageBytes) || passageBytes)
 }
 
-const rangeOf = ({ bounds }: Examples, index: number): Range => ({
-  begin: bounds[index],
-  end: bounds[index + 1],
-})
-
 export const bytesOf = ({ bounds }: Examples, index: number): number => bounds[index + 1] - bounds[index]
 
 /** The parts of the text that some examples take up, ascending, with neighbours joined. */
-export function rangesOf(examples: Examples, indices: readonly number[]): Range[] {
+export function rangesOf({ bounds }: Examples, indices: readonly number[]): Range[] {
   const ranges: Range[] = []
   for (const index of indices.toSorted((a, b) => a - b)) {
-    const { begin, end } = rangeOf(examples, index)
+    const [begin, end] = [bounds[index], bounds[index + 1]]
     ranges.push({ begin: ranges.at(-1)?.end === begin ? ranges.pop()!.begin : begin, end })
   }
   return ranges

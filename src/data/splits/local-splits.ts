@@ -96,8 +96,7 @@ function inOtherFormats(candidates: readonly Candidate<DataFile>[]): ReadonlySet
   const copies = new Set<DataFile>()
   for (const { file, path } of splits.sort((a, b) => rankOf(a.file) - rankOf(b.file))) {
     const stem = decompressedName(path).replace(/\.[a-z]+$/i, '')
-    if ((preferred.get(stem) ?? file) === file) preferred.set(stem, file)
-    else copies.add(file)
+    if (preferred.getOrInsert(stem, file) !== file) copies.add(file)
   }
   return copies
 }

@@ -11,13 +11,6 @@ const kinds = Object.keys(words) as readonly SplitKind[]
 export const kindForWord = (word: string): SplitKind | null =>
   kinds.find((kind) => words[kind].includes(word)) ?? null
 
-/** The split that a path names last, as in `en/c4-validation.00000-of-00008.json.gz`; null if it names none. */
-export const kindNamedIn = (path: string): SplitKind | null =>
-  path
-    .toLowerCase()
-    .split(/[^a-z]+/)
-    .reduce<SplitKind | null>((before, word) => kindForWord(word) ?? before, null)
-
 /** Whether a file only describes the data next to it. */
 export const isDescription = (path: string): boolean =>
   /(^|[\\/])((dataset_infos?|dataset_dict|config|state|package)\.json|readme(\.\w+)?)$/i.test(path)

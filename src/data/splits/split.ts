@@ -129,17 +129,17 @@ function heldOutRanges(corpus: Corpus, { heldOut, context }: SplitOptions): Rang
   const { length } = corpus.text
   const wanted = length * heldOut
   const blocks = Math.max(1, Math.min(maxBlocks, Math.floor(wanted / (sequencesPerBlock * (context + 1)))))
-  const cut = boundaryFinder(corpus, wanted / blocks / 4)
-  return spread(length, wanted, blocks).map(({ begin, end }) => ({ begin: cut(begin), end: cut(end) }))
+  return spread(length, wanted, blocks, boundaryFinder(corpus, wanted / blocks / 4))
 }
 
-function spread(length: number, wanted: number, blocks: number): Range[] {
+/** @param cut finds the place in the text at which a block can begin or end */
+function spread(length: number, wanted: number, blocks: number, cut: (exact: number) => number): Range[] {
   const region = length / blocks
   const block = wanted / blocks
   return Array.from({ length: blocks }, (_, i) => {
     const place = ((i + 1) * goldenFraction) % 1
     const begin = i * region + place * (region - block)
-    return { begin, end: begin + block }
+    return { begin: cut(begin), end: cut(begin + block) }
   })
 }
 
@@ -148,21 +148,13 @@ function heldOutConversations(corpus: Corpus, { heldOut }: SplitOptions): Range[
   const { text, documentStarts: starts } = corpus
   const count = Math.max(1, Math.round(starts.length * heldOut))
   const blocks = Math.min(maxBlocks, count)
-  const isOfConversations = starts.every((start) => isMarkedAt(text, start))
-  if (isOfConversations)
-    return spread(starts.length, count, blocks).map(({ begin, end }) => ({
-      begin: starts[Math.round(begin)],
-      end: starts[Math.round(end)] ?? text.length,
-    }))
-  const cut = (exact: number): number => {
+  if (starts.every((start) => isMarkedAt(text, start)))
+    return spread(starts.length, count, blocks, (index) => starts[Math.round(index)] ?? text.length)
+  return spread(text.length, text.length * heldOut, blocks, (exact) => {
     const place = Math.round(exact)
     const [start] = around(starts, place)
     return isMarkedAt(text, start) ? start : characterStart(text, place)
-  }
-  return spread(text.length, text.length * heldOut, blocks).map(({ begin, end }) => ({
-    begin: cut(begin),
-    end: cut(end),
-  }))
+  })
 }
 
 /**

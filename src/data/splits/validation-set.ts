@@ -103,12 +103,8 @@ function byHash(
   rule: string,
 ): ValidationSet | null {
   const { hashes } = examples
-  const copies = new Map<number, number[]>()
-  for (const [index, hash] of hashes.entries()) {
-    if (hash >= share + spareExamples / hashes.length) continue
-    if (!copies.has(hash)) copies.set(hash, [])
-    copies.get(hash)!.push(index)
-  }
+  const candidates = hashes.keys().filter((index) => hashes[index] < share + spareExamples / hashes.length)
+  const copies = Map.groupBy(candidates, (index) => hashes[index])
   const chosen: number[][] = []
   let [held, hasSkipped, isExtended] = [0, false, false]
   for (const [hash, indices] of [...copies].sort(([a], [b]) => a - b)) {

@@ -154,8 +154,7 @@ export function localFiles(corpus: string, copy: LocalCopy): OpenFile {
     const { path, member, sheet } = listed
     const [file, index] = await Promise.all(expectedOf(root, listed).map(open))
     if (member === undefined) return { ...file, index, sheet }
-    if (!archives.has(path)) archives.set(path, filesIn(file))
-    const members = archives.get(path)!
+    const members = archives.getOrInsertComputed(path, () => filesIn(file))
     members.catch(() => archives.delete(path))
     return { ...(await members).find((one) => one.member === member)!, changed: file.changed, sheet }
   }

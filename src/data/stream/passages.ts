@@ -2,7 +2,7 @@
 //
 // Every machine divides a section in the same way, and can skip passages without tokenizing them.
 
-import { UserError } from '../../base/user-error.js'
+import { DataError } from '../data-error.js'
 import type { Tokenizer } from '../tokenizers/tokenizer.js'
 import { hashOf, idsIn, type Piece, type Pieces } from './pieces.js'
 
@@ -10,11 +10,7 @@ export type Passage = readonly Piece[]
 export type Passages = AsyncGenerator<Passage, void, undefined>
 
 /** A fault of the whole dataset, for which it would be no use to skip a file. */
-export class UnfitDataset extends UserError {
-  constructor(message: string, remedy: string) {
-    super('data', message, remedy)
-  }
-}
+export class UnfitDataset extends DataError {}
 
 export class HasConversations extends UnfitDataset {
   constructor(name: string) {

@@ -6,7 +6,7 @@
 import { hash32 } from '../../base/random.js'
 import { type TokenArray, tokensFrom } from '../../base/tokens.js'
 import type { DocumentPart, DocumentStream } from '../formats/document.js'
-import { exampleHash } from '../splits/example-hash.js'
+import { hashOfText } from '../splits/examples.js'
 import { plainTokens } from '../tokenizers/special-tokens.js'
 import {
   breakBefore,
@@ -90,9 +90,7 @@ export async function* piecesOfIds(documents: AsyncIterable<ArrayLike<number>>):
 export const idsIn = ({ bytes }: Pick<Piece, 'bytes'>): Int32Array =>
   new Int32Array(new Uint8Array(bytes).buffer)
 
-/** A file's last document has one newline more than its copies elsewhere. */
-export const hashOf = ({ bytes, hash }: Piece): number =>
-  hash ?? exampleHash(bytes.subarray(0, withoutLastNewlines(bytes, 0, bytes.length)))
+export const hashOf = ({ bytes, hash }: Piece): number => hash ?? hashOfText(bytes)
 
 /** Groups consecutive pieces by their documents. */
 export function byDocument(pieces: readonly Piece[]): Piece[][] {

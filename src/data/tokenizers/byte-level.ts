@@ -3,11 +3,13 @@
 /** The bytes of a token. */
 export type TokenBytes = ArrayLike<number>
 
+export type Merge = readonly [left: TokenBytes, right: TokenBytes]
+
 export interface ByteLevelVocabulary {
   /** By id. */
   readonly tokens: readonly TokenBytes[]
-  /** Left and right part of each merged token, the first merge first. */
-  readonly merges: readonly (readonly [left: TokenBytes, right: TokenBytes])[]
+  /** The parts of each merged token, the first merge first. */
+  readonly merges: readonly Merge[]
   /** Special tokens, which follow the others and are not merged from them. */
   readonly special: readonly string[]
 }

@@ -6,7 +6,7 @@ import * as z from 'zod'
 import { contentName } from '../../base/node/content-name.js'
 import { decodeText } from '../../base/node/text-encoding.js'
 import { type TokenArray, tokensFrom } from '../../base/tokens.js'
-import { UserError } from '../../base/user-error.js'
+import type { UserError } from '../../base/user-error.js'
 import { dataError } from '../data-error.js'
 import { RankedBpe } from './ranked-bpe.js'
 import { rankedVocabulary } from './ranked-file.js'
@@ -95,7 +95,6 @@ function byLibrary(path: string, name: string, text: string, json: object): Toke
   try {
     return new FileTokenizer(name, text, new LibraryTokenizer(asWritten(json), {}), json)
   } catch (cause) {
-    if (cause instanceof UserError) throw cause
     throw notTokenizer(path, (cause as Error).message)
   }
 }

@@ -9,15 +9,10 @@ import type { Tokenizer } from './tokenizer.js'
  * @throws UserError of kind `data` that says what is wrong with the file
  */
 export async function openTokenizer(name: string): Promise<Tokenizer> {
-  switch (name) {
-    case 'byte':
-      return byteTokenizer
-    // Loaded only when needed, because vocabularies are large.
-    case 'gpt2':
-      return (await import('./gpt2.js')).gpt2()
-    default:
-      return (await import('./file.js')).tokenizerOfFile(name)
-  }
+  if (name === 'byte') return byteTokenizer
+  // Loaded only when needed, because vocabularies are large.
+  if (name === 'gpt2') return (await import('./gpt2.js')).gpt2()
+  return (await import('./file.js')).tokenizerOfFile(name)
 }
 
 /** A run's tokenizer, with the special tokens of its model. @throws like `openTokenizer` */

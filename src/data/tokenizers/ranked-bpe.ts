@@ -3,16 +3,10 @@
 import { BytePairEncodingCore } from 'gpt-tokenizer/BytePairEncodingCore'
 import { R50K_TOKEN_SPLIT_REGEX } from 'gpt-tokenizer/encodingParams/constants'
 import { type TokenArray, tokensFrom } from '../../base/tokens.js'
-import { byteLevelJson, type TokenBytes } from './byte-level.js'
+import { type ByteLevelVocabulary, byteLevelJson, type Merge, type TokenBytes } from './byte-level.js'
 import { asText, endTokenAmong, knownIds, needsWide, type Tokenizer } from './tokenizer.js'
 
-export interface RankedVocabulary {
-  /** By id. */
-  readonly tokens: readonly TokenBytes[]
-  readonly special: readonly string[]
-}
-
-type Merge = readonly [left: TokenBytes, right: TokenBytes]
+export type RankedVocabulary = Omit<ByteLevelVocabulary, 'merges'>
 
 export class RankedBpe implements Tokenizer {
   readonly vocabulary: number

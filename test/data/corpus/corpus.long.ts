@@ -1,5 +1,7 @@
 // Reads corpora from real files, and checks the errors for broken ones.
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { symlinkSync } from 'node:fs'
 import { symlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
@@ -248,6 +250,17 @@ describe('A folder', () => {
         assert.equal(corpus.documentStarts.length, 3)
       },
     ))
+
+  it('may have a folder with more entries than a call can have arguments', () =>
+    withFiles({ 'a/a.txt': 'geese' }, async (folder) => {
+      // Broken links are the cheapest entries. With this small a stack, a call takes fewer than 16,000 arguments.
+      for (let link = 0; link < 16_000; link++) symlinkSync('missing', join(folder, 'a', String(link)))
+      const program = `
+        import { corpusSource, silentListener } from '${import.meta.resolve('../../../src/data/corpus/source.js')}'
+        console.log((await corpusSource({ corpus: process.argv[1] }, silentListener)).leftOut.length)`
+      const options = ['--stack-size=120', '--input-type=module', '--eval', program, folder]
+      assert.equal(Number(execFileSync(process.execPath, options)), 16_000)
+    }))
 
   it('may contain links that lead back to it', () =>
     withFiles({ 'a/a.txt': 'geese' }, async (folder) => {

@@ -2,6 +2,7 @@
 // a function that predicts its output, so that skein can compare prompts without Ollama.
 import { isObject } from '../../../base/records.js'
 import type { Fields } from '../conversation.js'
+import { fieldsOf } from '../values.js'
 import { append, each, firstOf, goString, isOneOf, literal, scoped, when } from './go.js'
 
 export interface Format {
@@ -151,8 +152,6 @@ function eachParameter(map: string, body: string): string {
   )
   return `{{ $later := false }}${required}${others}`
 }
-
-const fieldsOf = (value: unknown): Fields => (isObject(value) ? value : {})
 
 function inOrder(map: unknown, required: unknown): [string, unknown][] {
   const keys = Object.keys(fieldsOf(map)).sort()

@@ -218,21 +218,15 @@ export class PromptLayout {
     const all = hasSystem ? [{ role: 'system', content: markers.system }, ...messages] : messages
     const json = JSON.stringify(all, (_, value) => (value === text ? replacement : value))
     const key = String([json, !hasTools, !skipsThinking])
-    try {
-      if (!this.#prompts.has(key))
-        this.#prompts.set(
-          key,
-          this.template.ask(
-            JSON.parse(json),
-            hasTools ? probeTools : undefined,
-            skipsThinking ? { enable_thinking: false } : {},
-          ),
-        )
-    } catch (error) {
-      if (!(error instanceof TemplateError)) throw error
-      this.#prompts.set(key, '')
-    }
-    return this.#prompts.get(key)!
+    const variables = skipsThinking ? { enable_thinking: false } : {}
+    return this.#prompts.getOrInsertComputed(key, () => {
+      try {
+        return this.template.ask(JSON.parse(json), hasTools ? probeTools : undefined, variables)
+      } catch (error) {
+        if (error instanceof TemplateError) return ''
+        throw error
+      }
+    })
   }
 }
 
