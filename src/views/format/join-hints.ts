@@ -20,7 +20,7 @@ export class JoinHints {
     if ((this.#invited && !record.renewed) || ticket === null || addresses.length === 0) return null
     if (!addresses.every(isLoopbackOnly)) {
       this.#invited = true
-      const files = filesFor(record).map(([, file]) => file)
+      const files = filesFor(record).map(({ file }) => file)
       const using = files.length === 0 ? '' : `, using ${files.join(' and ')}`
       const join = (what: string) => `to join from another machine: ${joinCommand(what, record)}${using}`
       const invitation =
@@ -50,22 +50,16 @@ export const ipv6Hint = (addresses: readonly string[]): readonly string[] =>
     : []
 
 export const joinCommand = (ticket: string, record: Listening): string =>
-  ['skein join', ticket, ...filesFor(record).map(([option]) => option)].join(' ')
+  ['skein join', ticket, ...filesFor(record).map(({ option }) => option)].join(' ')
 
-/** The options that a joining machine needs, each with a description of its value. */
-function filesFor({
-  needsKey,
-  needsModel,
-  needsText,
-  needsBase,
-  needsProgram,
-}: Listening): readonly (readonly [string, string])[] {
-  const needed: readonly [boolean | undefined, string, string][] = [
-    [needsKey, '--psk KEY', 'the key file of this network'],
-    [needsModel, '--model FILE', 'the model file of this run'],
-    [needsText, '--corpus PATH', "that machine's own dataset"],
-    [needsBase, '--model FOLDER', 'a copy of the model that the run starts from'],
-    [needsProgram, '-- COMMAND', 'the command of your program on that machine'],
-  ]
-  return needed.flatMap(([isNeeded, ...file]) => (isNeeded ? [file] : []))
-}
+/** The options that a joining machine may need, each with a description of its value. */
+const joinOptions = [
+  ['needsKey', '--psk KEY', 'the key file of this network'],
+  ['needsModel', '--model FILE', 'the model file of this run'],
+  ['needsText', '--corpus PATH', "that machine's own dataset"],
+  ['needsBase', '--model FOLDER', 'a copy of the model that the run starts from'],
+  ['needsProgram', '-- COMMAND', 'the command of your program on that machine'],
+] as const
+
+const filesFor = (record: Listening) =>
+  joinOptions.flatMap(([need, option, file]) => (record[need] ? { option, file } : []))

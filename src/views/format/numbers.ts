@@ -58,7 +58,6 @@ export const sourceLosses = (sources: Readonly<Record<string, number>>): string 
     .map(([name, nats]) => `${name} ${loss(nats)}`)
     .join(', ')
 export const percent = (share: number): string => `${Math.round(share * 100)} %`
-const perplexityOf = (nats: number): number => Math.exp(nats)
 export const perplexity = (value: number): string =>
   value < 1000 ? value.toFixed(value < 100 ? 2 : 1) : value.toPrecision(3)
 
@@ -74,7 +73,7 @@ export const lossUnit = ({ accuracy }: Pick<Validation, 'accuracy'> = {}): strin
 /** The most telling measure of a validation: accuracy for classifiers, perplexity for language models. */
 export const quality = ({ loss, accuracy }: Validation): [name: string, value: string] =>
   accuracy === undefined
-    ? ['perplexity', perplexity(perplexityOf(loss))]
+    ? ['perplexity', perplexity(Math.exp(loss))]
     : ['accuracy', `${(100 * accuracy).toFixed(1)} %`]
 
 /** `47-91 %`: the 95 % confidence interval of an accuracy. A narrow one gets a decimal. */

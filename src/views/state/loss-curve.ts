@@ -14,17 +14,23 @@ export interface LossPoint {
 // More than the columns of a terminal, but few enough to copy for every version of a long run.
 const CURVE_POINTS = 512
 
-/**
- * Adds a point in order of version. Ignores versions that are already there, and thins out a curve that gets too long.
- */
 export function withPoint(
   curve: readonly LossPoint[],
   { version, loss, accuracy, exact }: LossPoint,
 ): readonly LossPoint[] {
-  if (curve.some((point) => point.version === version)) return curve
-  const at = curve.findLastIndex((point) => point.version < version) + 1
   const point = { version, loss, ...(accuracy !== undefined && { accuracy, ...(exact && { exact }) }) }
-  return thinned(curve.toSpliced(at, 0, point), CURVE_POINTS)
+  return inserted(curve, point, CURVE_POINTS)
+}
+
+/** Adds a point in order of version. Ignores versions that are already there, and thins out a curve that gets too long. */
+export function inserted<Point extends LossPoint>(
+  curve: readonly Point[],
+  point: Point,
+  most: number,
+): readonly Point[] {
+  if (curve.some(({ version }) => version === point.version)) return curve
+  const at = curve.findLastIndex(({ version }) => version < point.version) + 1
+  return thinned(curve.toSpliced(at, 0, point), most)
 }
 
 /** Drops every other point of a curve that is too long, so that it still covers the whole run. */

@@ -1,8 +1,7 @@
 // What the views know about each peer, and how records change it.
 
 import { sum } from '../../base/statistics.js'
-import type { RecordOf, RunRecord } from '../../protocol/records.js'
-import { batchesIn } from '../../protocol/records.js'
+import { batchesIn, type RecordOf, type RunRecord } from '../../protocol/records.js'
 
 type BytesByPurpose = Readonly<Record<string, number>>
 

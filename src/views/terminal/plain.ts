@@ -1,7 +1,13 @@
 // The plain view: prints a readable line for each noteworthy record, for logs and pipes.
 
 import { sum } from '../../base/statistics.js'
-import { localStepsIn, type RunRecord, roundsIn, trainingLossOf } from '../../protocol/records.js'
+import {
+  localStepsIn,
+  type RecordOf,
+  type RunRecord,
+  roundsIn,
+  trainingLossOf,
+} from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { apartText, lossChange, rejoinedText } from '../format/apart-text.js'
 import { timeLeft } from '../format/clock.js'
@@ -53,11 +59,8 @@ export class PlainView implements View {
   readonly #datasets = new DatasetNotices()
   /** When the progress of each peer in preparing its text was last shown. */
   readonly #preparingMs = new Map<string, number>()
-  /** The last line about voters, by swarm. */
-  #shownVoters = ''
-  #shownRecipe: string | null = null
-  #shownSites = ''
-  #shownClusters = ''
+  /** What was last shown about each subject that is reported again and again. */
+  readonly #latest = new Map<string, string>()
 
   constructor(
     readonly screen: Screen,
@@ -99,7 +102,7 @@ export class PlainView implements View {
   #line(state: SwarmState, record: RunRecord): string | null {
     switch (record.type) {
       case 'run-started':
-        return this.#once('run', () => startLine(record))
+        return this.#once('run', startLine(record))
       case 'listening':
         return record.addresses.length === 0
           ? 'does not announce its addresses'
@@ -107,19 +110,19 @@ export class PlainView implements View {
       case 'replay':
         return record.off === undefined
           ? `replays ${record.conversations} samples from the base model to limit forgetting (weight ${record.weight})`
-          : this.#once(record.off, () => `replay against forgetting is off: ${record.off}`)
+          : this.#once(record.off, `replay against forgetting is off: ${record.off}`)
       case 'joined':
         return this.#once(
           `joined ${record.id}`,
-          () => `joined cluster ${record.cluster} as a ${record.replica ? 'replica' : 'worker'}`,
+          `joined cluster ${record.cluster} as a ${record.replica ? 'replica' : 'worker'}`,
         )
       case 'left':
         this.#shownOnce.delete(`joined ${record.id}`)
-        return this.#once(`left ${record.id} ${state.version}`, () => `left (${record.reason})`)
+        return this.#once(`left ${record.id} ${state.version}`, `left (${record.reason})`)
       case 'leader':
         return this.#once(
           `leader ${record.term}`,
-          () => `${record.leader} leads term ${record.term} (${record.reason})`,
+          `${record.leader} leads term ${record.term} (${record.reason})`,
         )
       case 'deposed':
         return `stepped down from term ${record.term} (${record.reason})`
@@ -137,7 +140,7 @@ export class PlainView implements View {
           ? null
           : `sends the result of its round (${bytes(record.bytes)}, ${record.codec})${ifReported(record.loss)}`
       case 'applied':
-        return this.#once(`applied ${record.version}`, () => appliedLine(state, record, this.#isVerbose))
+        return this.#once(`applied ${record.version}`, appliedLine(state, record, this.#isVerbose))
       case 'apart':
         return apartLine(record)
       case 'rejoined':
@@ -145,7 +148,7 @@ export class PlainView implements View {
       case 'expired':
         return this.#once(
           `expired ${record.assignment}`,
-          () => `${record.assignment} of ${record.worker} expired (${record.reason})`,
+          `${record.assignment} of ${record.worker} expired (${record.reason})`,
         )
       case 'validated':
         return this.#validationLine(record)
@@ -168,15 +171,13 @@ export class PlainView implements View {
         // The outlook names the instant.
         if (Object.keys(record.stop).join() === 'until') return null
         const line = `the run ends ${describeStopRule(record.stop, this.#nowMs, state.pass)}`
-        return this.#once(line, () => line)
+        return this.#once(line, line)
       }
       case 'clusters': {
         // Verbose output of a leader on this machine has a line for each peer that joins.
         if ((!state.isLedElsewhere && this.#isVerbose) || record.clusters.length < 2) return null
         const line = `${state.isLedElsewhere ? 'clusters:' : 'leads the clusters'} ${record.clusters.map((row) => `${row.cluster} (${clusterColumns.machines(row)})`).join(', ')}`
-        if (line === this.#shownClusters) return null
-        this.#shownClusters = line
-        return line
+        return this.#hasChanged('clusters', line) ? line : null
       }
       case 'outlook':
         return record.fromHistory ? null : this.#ends.next(record, record.pass ?? state.pass)
@@ -195,7 +196,7 @@ export class PlainView implements View {
       case 'peer-finished':
         return `stopped after ${record.steps} steps, having trained ${Math.round(record.utilisation * 100)} % of the time`
       case 'run-finished':
-        return this.#once('finished', () => `run finished: ${record.reason}`)
+        return this.#once('finished', `run finished: ${record.reason}`)
       // The summary shows samples and the best version, and commands print advice about lost voters and pauses. The rest is
       // for the live view and scripts.
       case 'sample':
@@ -222,12 +223,11 @@ export class PlainView implements View {
   }
 
   /** Shares and epochs change with every contribution, so they are shown only along with new losses. */
-  #sitesLine(table: Extract<RunRecord, { type: 'homes' }>): string | null {
+  #sitesLine(table: RecordOf<'homes'>): string | null {
     const awaited = awaitedText(table)
     const measured = table.homes.filter((site) => site.loss !== null)
     const news = awaited ?? measured.map((site) => site.loss).join()
-    if (news === this.#shownSites) return null
-    this.#shownSites = news
+    if (!this.#hasChanged('sites', news)) return null
     if (awaited !== null) return `the run ${awaited}`
     return measured.length === 0 ? null : `sites: ${measured.map(siteText).join('; ')}`
   }
@@ -238,20 +238,24 @@ export class PlainView implements View {
       exact !== undefined && accuracy === undefined
         ? `, exact match ${percent(exact.right / exact.of)}${countsText(exact, 'answers')}`
         : countsText(exact)
-    const line = () =>
-      `validation at version ${at.version}: ${loss(at.loss)} ${lossUnit(at)}, ${quality(at).join(' ')}${counts}${at.sources ? ` (${sourceLosses(at.sources)})` : ''}`
+    const line = `validation at version ${at.version}: ${loss(at.loss)} ${lossUnit(at)}, ${quality(at).join(' ')}${counts}${at.sources ? ` (${sourceLosses(at.sources)})` : ''}`
     return this.#once(`validated ${at.version}`, line)
   }
 
   /** Prints a fact that several peers may report only once. */
-  #once(fact: string, line: () => string | null): string | null {
+  #once(fact: string, line: string): string | null {
     if (this.#shownOnce.has(fact)) return null
-    const text = line()
-    if (text !== null) this.#shownOnce.add(fact)
-    return text
+    this.#shownOnce.add(fact)
+    return line
   }
 
-  #preparingLine({ peer, doing, share, leftMs }: Extract<RunRecord, { type: 'preparing' }>): string | null {
+  #hasChanged(subject: string, news: string): boolean {
+    const before = this.#latest.get(subject)
+    this.#latest.set(subject, news)
+    return news !== before
+  }
+
+  #preparingLine({ peer, doing, share, leftMs }: RecordOf<'preparing'>): string | null {
     const told = this.#preparingMs.get(peer)
     if (told !== undefined && this.#nowMs - told < intervals[this.detail].preparingMs) return null
     this.#preparingMs.set(peer, this.#nowMs)
@@ -259,23 +263,19 @@ export class PlainView implements View {
   }
 
   /** A new leader repeats what its predecessor reported, so unchanged voters are not shown again. */
-  #votersLine({ voters, next, reason }: Extract<RunRecord, { type: 'voters' }>): string | null {
+  #votersLine({ voters, next, reason }: RecordOf<'voters'>): string | null {
     const nextVoters = next === null ? '' : `; next: ${next.join(', ')}`
     const sets = `voters: ${voters.join(', ')}${nextVoters}`
-    if (this.#shownVoters === sets) return null
-    this.#shownVoters = sets
-    return `${sets} (${reason})`
+    return this.#hasChanged('voters', sets) ? `${sets} (${reason})` : null
   }
 
-  #recipeLine(tuned: Extract<RunRecord, { type: 'tuned' }>): string | null {
+  #recipeLine(tuned: RecordOf<'tuned'>): string | null {
     const shared = sharingTexts(tuned.teams?.filter(({ choice }) => choice === 'shared'))
     const text = [recipeText(tuned), ...shared].join('; ')
-    if (text === this.#shownRecipe) return null
-    this.#shownRecipe = text
-    return `recipe: ${text} (${tuned.reason})`
+    return this.#hasChanged('recipe', text) ? `recipe: ${text} (${tuned.reason})` : null
   }
 
-  #stepLine(record: Extract<RunRecord, { type: 'step-loss' }>): string | null {
+  #stepLine(record: RecordOf<'step-loss'>): string | null {
     const first = !this.#shownOnce.has('step-loss')
     this.#shownOnce.add('step-loss')
     if (!first && this.#shownMs !== null && this.#nowMs - this.#shownMs < intervals[this.detail].stepMs)
@@ -287,17 +287,13 @@ export class PlainView implements View {
 /** A user's loop need not report its loss. */
 const ifReported = (nats: number): string => (nats === 0 ? '' : `, loss ${loss(nats)}`)
 
-function startLine(record: Extract<RunRecord, { type: 'run-started' }>): string {
+function startLine(record: RecordOf<'run-started'>): string {
   const verb = record.resumed ? 'resumes' : 'enters'
   const model = record.config ? ` (${modelFacts(record.config as RunConfig, record.base).join(', ')})` : ''
   return `${verb} run ${record.name} (${record.run.slice(0, 8)}), ${count(record.parameters)} parameters${model}`
 }
 
-function appliedLine(
-  state: SwarmState,
-  record: Extract<RunRecord, { type: 'applied' }>,
-  isVerbose: boolean,
-): string {
+function appliedLine(state: SwarmState, record: RecordOf<'applied'>, isVerbose: boolean): string {
   const progress = progressOf(state)
   const place =
     progress?.unit === 'versions'
@@ -317,7 +313,7 @@ function appliedLine(
 }
 
 /** The first line explains the situation; later ones show the progress. */
-function apartLine(record: Extract<RunRecord, { type: 'apart' }>): string {
+function apartLine(record: RecordOf<'apart'>): string {
   return record.loss === null
     ? `cannot find a leader: keeps training from version ${record.since} with the peers that it can reach`
     : `${count(record.steps)} steps, loss ${loss(record.loss)}: ${apartText(record)}`

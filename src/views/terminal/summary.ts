@@ -24,8 +24,7 @@ import { isUnvalidated } from '../state/held-out.js'
 import { activityOf, type PeerView, totalBytes } from '../state/peer-view.js'
 import { runMs } from '../state/run-time.js'
 import { spikeIn, spikeText } from '../state/spike.js'
-import type { SwarmState } from '../state/swarm-state.js'
-import { knowsRounds, lossesFrom } from '../state/swarm-state.js'
+import { knowsRounds, lossesFrom, type SwarmState } from '../state/swarm-state.js'
 import type { Colors } from './screen.js'
 import { siteLines } from './sites-table.js'
 import { type Column, tableLines } from './table.js'
@@ -188,12 +187,8 @@ function runFacts(state: SwarmState): string[][] {
         : end.seconds * 1000,
   )
   const applied = total(state, (peer) => peer.contributions)
-  const mean =
-    end?.meanStaleness ??
-    ratio(
-      total(state, (peer) => peer.stalenessSum),
-      applied,
-    )
+  const stalenessSum = total(state, (peer) => peer.stalenessSum)
+  const mean = end?.meanStaleness ?? ratio(stalenessSum, applied)
   const most = end?.maxStaleness ?? Math.max(0, ...state.peers.map((peer) => peer.stalenessMax))
   const read = state.validation.at(-1)?.accuracy === undefined ? 'tokens' : 'samples'
   const tokens = end === null || state.config?.model.kind === 'loop' ? '' : `, ${count(end.tokens)} ${read}`
@@ -230,8 +225,7 @@ function leaderFacts({ led, faults }: SwarmState): string[][] {
   ]
 }
 
-const total = (state: SwarmState, of: (peer: PeerView) => number): number =>
-  state.peers.reduce((sum, peer) => sum + of(peer), 0)
+const total = (state: SwarmState, of: (peer: PeerView) => number): number => sum(state.peers.map(of))
 const ratio = (part: number, whole: number): number | null => (whole === 0 ? null : part / whole)
 
 function trafficFacts(state: SwarmState): string[][] {
@@ -239,10 +233,9 @@ function trafficFacts(state: SwarmState): string[][] {
   const purposes = state.finished?.bytes ?? merged(accounts.map((account) => account.bytesSent))
   const parts = Object.entries(purposes).filter(([, amount]) => amount > 0)
   if (parts.length === 0) return []
-  const all = parts.reduce((sum, [, amount]) => sum + amount, 0)
+  const all = sum(parts.map(([, amount]) => amount))
   const by = parts.map(([purpose, amount]) => `${clean(purpose)} ${bytes(amount)}`).join(', ')
-  const between =
-    state.finished?.interClusterBytes ?? accounts.reduce((sum, account) => sum + account.interClusterBytes, 0)
+  const between = state.finished?.interClusterBytes ?? sum(accounts.map((one) => one.interClusterBytes))
   // Only the leader of a finished run has the totals of other machines.
   const isPart =
     state.finished === null &&

@@ -2,12 +2,11 @@
 
 import { type RecordOf, type RunRecord, trainingLossOf } from '../../protocol/records.js'
 import { afterRecord, isRepeated, withoutPeer } from '../state/fold.js'
-import { type LossPoint, thinned } from '../state/loss-curve.js'
+import { inserted, type LossPoint } from '../state/loss-curve.js'
 import { ownStretchesAfter, runMs, stretchesAfter } from '../state/run-time.js'
 import { knowsRounds } from '../state/swarm-state.js'
 import { noteCurves } from './curves.js'
-import type { Digest, History } from './history.js'
-import { emptyHistory } from './history.js'
+import { type Digest, emptyHistory, type History } from './history.js'
 import { addLines } from './record-lines.js'
 import type { PageRecord } from './records.js'
 import { noteRound, stopRounds } from './rounds.js'
@@ -51,24 +50,14 @@ function timeOnPage(history: History, record: PageRecord): number {
 const maxPoints = 2_000
 
 function noteOfRun(history: History, record: RunRecord, ms: number): void {
+  const { plots, state } = history
   const plot = (
-    curve: keyof History['plots'],
-    point: LossPoint,
-    steps = history.state.countedSteps,
+    curve: keyof typeof plots,
+    { version, loss }: LossPoint,
+    steps = state.countedSteps,
   ): void => {
-    const { version, loss } = point
-    const points = history.plots[curve]
     // A loss of NaN is recorded as null.
-    if (loss === null || points.some((known) => known.version === version)) return
-    history.plots[curve] = thinned(
-      points.toSpliced(points.findLastIndex((known) => known.version < version) + 1, 0, {
-        ms,
-        steps,
-        version,
-        loss,
-      }),
-      maxPoints,
-    )
+    if (loss !== null) plots[curve] = inserted(plots[curve], { ms, steps, version, loss }, maxPoints)
   }
   switch (record.type) {
     case 'run-started':
@@ -90,7 +79,7 @@ function noteOfRun(history: History, record: RunRecord, ms: number): void {
       return plot('validation', record, record.steps)
     case 'following':
       // With the history, each loss arrives with its own time and steps.
-      if (knowsRounds(history.state)) return
+      if (knowsRounds(state)) return
       return record.validated && plot('validation', record.validated, record.steps)
     case 'digest':
       history.digests = withDigest(history.digests, record)

@@ -39,13 +39,9 @@ const maxNamed = 10
 
 /** @param width available px */
 export function layoutOf(places: readonly PeerNode[], width: number): Layout {
-  const clusters = [...new Set(places.map(({ cluster }) => cluster))].sort(naturally)
-  const inCluster = new Map(
-    clusters.map((cluster) => [
-      cluster,
-      places.filter((place) => place.cluster === cluster).sort((a, b) => naturally(a.name, b.name)),
-    ]),
-  )
+  const byName = places.toSorted((a, b) => naturally(a.name, b.name))
+  const inCluster = Map.groupBy(byName, ({ cluster }) => cluster)
+  const clusters = [...inCluster.keys()].sort(naturally)
   const most = Math.max(0, ...[...inCluster.values()].map(({ length }) => length))
   const hasNames = most <= maxNamed
   const fullRadius = 26 + 9 * most

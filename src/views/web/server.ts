@@ -20,7 +20,7 @@ import type { View } from '../view.js'
 import { hasKey, isAllowed, isLoopback, refuse, rememberToken } from './access.js'
 import { applyRecord } from './apply-record.js'
 import { connectionsOf, type LocalPeer } from './connections.js'
-import { emptyHistory, type History } from './history.js'
+import { emptyHistory } from './history.js'
 import { Listeners } from './listeners.js'
 import { type Metrics, metricsOf } from './metrics.js'
 import { OwnerRoutes } from './owner-routes.js'
@@ -135,10 +135,8 @@ export class PageServer implements View {
   }
 
   async redraw(read: () => Promise<readonly RunRecord[]>): Promise<void> {
-    const [meanwhile, fresh]: [PageRecord[], History] = [
-      [],
-      { ...emptyHistory(), resumedMs: this.#history.resumedMs },
-    ]
+    const meanwhile: PageRecord[] = []
+    const fresh = { ...emptyHistory(), resumedMs: this.#history.resumedMs }
     this.#meanwhile = meanwhile
     const records = [...(await read()), ...this.#notes].sort(
       (a, b) => Date.parse(a.time) - Date.parse(b.time),

@@ -9,6 +9,7 @@ import { gzip } from 'node:zlib'
 import { packageRoot } from '../../base/node/package-root.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { UserError } from '../../base/user-error.js'
+import { refuse } from './access.js'
 
 const types: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
@@ -49,11 +50,8 @@ export class TabFiles {
   async answer({ headers: asked }: IncomingMessage, response: ServerResponse, path: string): Promise<void> {
     const name = path.slice(TabFiles.path.length) || 'index.html'
     const packed = await this.#take(name)
-    if (packed === null) {
-      response.writeHead(404, { 'content-type': 'text/plain; charset=utf-8' })
-      response.end('this link is for another version of the program; ask for a new one\n')
-      return
-    }
+    if (packed === null)
+      return refuse(response, 404, 'this link is for another version of the program; ask for a new one')
     const { bytes, tag } = packed
     this.#headers ??= await headersIn(this.folder)
     const type = types[extname(name)] ?? 'text/plain; charset=utf-8'

@@ -1,9 +1,9 @@
 // The clusters of a run, and the bytes between them.
 import type { ClusterRow } from '../../../protocol/core/reports.js'
 import { clusterColumns } from '../../format/clusters-text.js'
-import { Scroll } from './scroll.js'
+import { type Column, Table } from './table.js'
 
-const columns = [
+const figures = [
   ['machines', 'words names', 'those that are present'],
   ['voters', 'words names spare', 'the run continues as long as a majority of all voters is present'],
   ['head', 'words names', "averages the contributions of the cluster's machines, and sends the result"],
@@ -11,33 +11,11 @@ const columns = [
 ] as const
 
 export const ClusterRows = ({ rows }: { readonly rows: readonly ClusterRow[] }) => {
-  const shown = columns.filter(([title]) => rows.some((row) => clusterColumns[title](row) !== ''))
-  return (
-    <Scroll label="clusters">
-      <table>
-        <thead>
-          <tr>
-            <th scope="col">cluster</th>
-            {shown.map(([title, look, hint]) => (
-              <th key={title} scope="col" class={look} title={hint}>
-                {title}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {rows.map((row) => (
-            <tr key={row.cluster} class={row.size === 0 ? 'gone' : ''}>
-              <th scope="row">{row.cluster}</th>
-              {shown.map(([title, look]) => (
-                <td key={title} class={look}>
-                  {clusterColumns[title](row)}
-                </td>
-              ))}
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </Scroll>
-  )
+  const columns: readonly Column<ClusterRow>[] = [
+    { title: 'cluster', cell: ({ cluster }) => cluster },
+    ...figures
+      .map(([title, look, hint]) => ({ title, look, hint, cell: clusterColumns[title] }))
+      .filter(({ cell }) => rows.some((row) => cell(row) !== '')),
+  ]
+  return <Table label="clusters" columns={columns} rows={rows} isGone={({ size }) => size === 0} />
 }

@@ -1,11 +1,11 @@
 // What each machine has added to the model.
 import { sum } from '../../../base/statistics.js'
 import { count, percent } from '../../format/numbers.js'
-import { isAway } from '../../state/peer-view.js'
+import { isAway, type PeerView } from '../../state/peer-view.js'
 import type { History } from '../history.js'
 import { byCluster } from '../order.js'
 import { doing } from './peers.js'
-import { Scroll } from './scroll.js'
+import { type Column, Table } from './table.js'
 
 export function Machines({ history }: { readonly history: History }) {
   const { peers, steps, tokensPerStep, validation } = history.state
@@ -14,57 +14,37 @@ export function Machines({ history }: { readonly history: History }) {
   const all = Math.max(steps, known)
   // A worker in a crowd hears the run's total, but not whose rounds were applied.
   const isPartial = known < 0.95 * all || (known === 0 && history.state.version > 0)
+  const ifKnown = ({ contributions }: PeerView, text: string) =>
+    isPartial && contributions === 0 ? '–' : text
+  const shareOf = (peer: PeerView) => {
+    const share = peer.batches / (all || 1)
+    return (
+      <>
+        <span class="share">
+          <span style={{ width: `${100 * share}%` }} />
+        </span>
+        {ifKnown(peer, percent(share))}
+      </>
+    )
+  }
+  const roundsOf = (peer: PeerView) =>
+    peer.contributions === 0 && peer.sent > 0
+      ? `${peer.sent} sent`
+      : ifKnown(peer, String(peer.contributions))
+  const columns: readonly Column<PeerView>[] = [
+    { title: 'machine', cell: ({ name }) => <span title={name}>{name}</span> },
+    { title: 'cluster', look: 'words spare', cell: ({ cluster }) => cluster },
+    { title: 'share of the training', look: 'words', cell: shareOf },
+    {
+      title: validation[0]?.accuracy === undefined ? 'tokens' : 'samples',
+      cell: (peer) => (tokensPerStep === 0 ? '–' : ifKnown(peer, count(peer.batches * tokensPerStep))),
+    },
+    { title: 'rounds', look: 'spare', cell: roundsOf },
+    { title: 'activity', look: 'words doing', cell: (peer) => doing(peer, history) },
+  ]
   return (
     <>
-      <Scroll label="machines">
-        <table class="machines">
-          <thead>
-            <tr>
-              <th scope="col">machine</th>
-              <th scope="col" class="words spare">
-                cluster
-              </th>
-              <th scope="col" class="words">
-                share of the training
-              </th>
-              <th scope="col">{validation[0]?.accuracy === undefined ? 'tokens' : 'samples'}</th>
-              <th scope="col" class="spare">
-                rounds
-              </th>
-              <th scope="col" class="words">
-                activity
-              </th>
-            </tr>
-          </thead>
-          <tbody>
-            {byCluster(peers).map((peer) => {
-              const share = peer.batches / (all || 1)
-              const ifKnown = (text: string) => (isPartial && peer.contributions === 0 ? '–' : text)
-              return (
-                <tr key={peer.name} class={isAway(peer) ? 'gone' : ''}>
-                  <th scope="row" title={peer.name}>
-                    {peer.name}
-                  </th>
-                  <td class="words spare">{peer.cluster}</td>
-                  <td class="words">
-                    <span class="share">
-                      <span style={{ width: `${100 * share}%` }} />
-                    </span>
-                    {ifKnown(percent(share))}
-                  </td>
-                  <td>{tokensPerStep === 0 ? '–' : ifKnown(count(peer.batches * tokensPerStep))}</td>
-                  <td class="spare">
-                    {peer.contributions === 0 && peer.sent > 0
-                      ? `${peer.sent} sent`
-                      : ifKnown(String(peer.contributions))}
-                  </td>
-                  <td class="words doing">{doing(peer, history)}</td>
-                </tr>
-              )
-            })}
-          </tbody>
-        </table>
-      </Scroll>
+      <Table label="machines" look="machines" columns={columns} rows={byCluster(peers)} isGone={isAway} />
       {isPartial && <p>These figures count only the rounds that this machine has heard of.</p>}
     </>
   )

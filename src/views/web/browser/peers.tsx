@@ -7,26 +7,22 @@ import { isAway, type PeerView, silentMs, totalBytes } from '../../state/peer-vi
 import type { SwarmState } from '../../state/swarm-state.js'
 import type { History } from '../history.js'
 import { byCluster, naturally } from '../order.js'
-import { Scroll } from './scroll.js'
+import { type Column, Table } from './table.js'
 
-interface Column {
+interface Figure extends Pick<Column<PeerView>, 'look' | 'hint'> {
   readonly title: string
-  /** CSS classes, for columns that hold words or that are hidden on phones. */
-  readonly look?: string
-  /** Tooltip that explains the title. */
-  readonly hint?: string
   readonly text: (peer: PeerView, history: History) => string
   /** Sort key, largest first. Without one, rows are sorted by text. */
   readonly size?: (peer: PeerView) => number | null
 }
 
-const bytesColumn = (title: string, key: 'bytesSent' | 'bytesReceived'): Column => ({
+const bytesColumn = (title: string, key: 'bytesSent' | 'bytesReceived'): Figure => ({
   title,
   text: (peer) => bytesIfKnown(peer[key]),
   size: (peer) => totalBytes(peer[key]),
 })
 
-const columns: readonly Column[] = [
+const figures: readonly Figure[] = [
   { title: 'cluster', look: 'words spare', text: ({ cluster }) => cluster ?? '' },
   { title: 'activity', look: 'words doing', text: doing },
   {
@@ -63,57 +59,34 @@ const columns: readonly Column[] = [
 ]
 
 export function Peers({ history }: { readonly history: History }) {
-  const [order, setOrder] = useState<Column | null>(null)
+  const [order, setOrder] = useState<Figure | null>(null)
   const peers = byCluster(history.state.peers)
   if (peers.length === 0) return <p class="none">The peers are starting.</p>
   const rows = order === null ? peers : inOrder(peers, order, history)
-  return (
-    <Scroll label="peers">
-      <table>
-        <thead>
-          <tr>
-            <th scope="col" aria-sort={order === null ? 'ascending' : 'none'}>
-              <button type="button" onClick={() => setOrder(null)}>
-                peer
-              </button>
-            </th>
-            {columns.map((column) => (
-              <th
-                key={column.title}
-                scope="col"
-                class={column.look}
-                aria-sort={order === column ? 'descending' : 'none'}
-              >
-                <button type="button" title={column.hint} onClick={() => setOrder(column)}>
-                  {column.title}
-                </button>
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {rows.map((peer) => (
-            <tr key={peer.name} class={isAway(peer) ? 'gone' : ''}>
-              <th scope="row">
-                {peer.name}
-                {leads(peer, history.state).map((what) => (
-                  <em key={what}>{what}</em>
-                ))}
-              </th>
-              {columns.map(({ title, look, text }) => (
-                <td key={title} class={look}>
-                  {text(peer, history)}
-                </td>
-              ))}
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </Scroll>
+  const sorter = (title: string, figure: Figure | null) => (
+    <button type="button" title={figure?.hint} onClick={() => setOrder(figure)}>
+      {title}
+    </button>
   )
+  const columns: readonly Column<PeerView>[] = [
+    {
+      title: sorter('peer', null),
+      sort: order === null ? 'ascending' : 'none',
+      cell: (peer) => [peer.name, ...leads(peer, history.state).map((what) => <em key={what}>{what}</em>)],
+    },
+    ...figures.map(
+      (figure): Column<PeerView> => ({
+        title: sorter(figure.title, figure),
+        look: figure.look,
+        sort: order === figure ? 'descending' : 'none',
+        cell: (peer) => figure.text(peer, history),
+      }),
+    ),
+  ]
+  return <Table label="peers" columns={columns} rows={rows} isGone={isAway} />
 }
 
-function inOrder(peers: readonly PeerView[], { size, text }: Column, history: History): readonly PeerView[] {
+function inOrder(peers: readonly PeerView[], { size, text }: Figure, history: History): readonly PeerView[] {
   const compare =
     size === undefined
       ? (a: PeerView, b: PeerView) => naturally(text(a, history), text(b, history))

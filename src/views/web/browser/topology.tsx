@@ -1,10 +1,10 @@
 // Draws clusters, their peers, and the connections of this machine's peers.
-import { bytes } from '../../format/numbers.js'
+import { bytes, milliseconds } from '../../format/numbers.js'
 import type { SwarmState } from '../../state/swarm-state.js'
 import type { Connections, Link } from '../connections.js'
 import { layoutOf, nameHeight, type PlacedNode, roomForName } from '../layout.js'
-import { Scroll } from './scroll.js'
 import { useWidth } from './sizes.js'
+import { type Column, Table } from './table.js'
 
 interface TopologyOptions {
   readonly standings: Connections
@@ -67,7 +67,7 @@ export function Topology({ standings: { places, ways }, state }: TopologyOptions
           )}
         </p>
       )}
-      {ways.length > 0 && <Ways ways={ways} />}
+      {ways.length > 0 && <Table label="connections" columns={columns} rows={ways.slice(0, maxRows)} />}
     </div>
   )
 }
@@ -92,8 +92,6 @@ const Label = ({ text, ...place }: { readonly text: string } & Record<'x' | 'y' 
   </foreignObject>
 )
 
-const trip = (ms: number): string => `${ms.toFixed(ms < 10 ? 1 : 0)} ms`
-
 const pathLabels: Record<Link['kind'], string> = {
   lan: 'LAN',
   direct: 'direct',
@@ -104,32 +102,13 @@ const pathLabels: Record<Link['kind'], string> = {
 /** Only the busiest connections are listed. */
 const maxRows = 100
 
-const Ways = ({ ways }: { readonly ways: readonly Link[] }) => (
-  <Scroll label="connections">
-    <table>
-      <thead>
-        <tr>
-          <th scope="col">between</th>
-          <th scope="col">path</th>
-          <th scope="col">round trip</th>
-          <th
-            scope="col"
-            title="the most bytes in any second of the last minute, in both directions together"
-          >
-            busiest second
-          </th>
-        </tr>
-      </thead>
-      <tbody>
-        {ways.slice(0, maxRows).map(({ between, kind, roundTripMs, busiestSecond }) => (
-          <tr key={between.join(' ')}>
-            <th scope="row">{between.join(' – ')}</th>
-            <td>{pathLabels[kind]}</td>
-            <td>{roundTripMs === null ? '' : trip(roundTripMs)}</td>
-            <td>{busiestSecond === null ? '' : bytes(busiestSecond)}</td>
-          </tr>
-        ))}
-      </tbody>
-    </table>
-  </Scroll>
-)
+const columns: readonly Column<Link>[] = [
+  { title: 'between', cell: ({ between }) => between.join(' – ') },
+  { title: 'path', cell: ({ kind }) => pathLabels[kind] },
+  { title: 'round trip', cell: ({ roundTripMs }) => (roundTripMs === null ? '' : milliseconds(roundTripMs)) },
+  {
+    title: 'busiest second',
+    hint: 'the most bytes in any second of the last minute, in both directions together',
+    cell: ({ busiestSecond }) => (busiestSecond === null ? '' : bytes(busiestSecond)),
+  },
+]

@@ -1,15 +1,18 @@
 // Table of the bytes that peers sent, by purpose.
+import { sum } from '../../../base/statistics.js'
 import { bytes } from '../../format/numbers.js'
 import type { PeerView } from '../../state/peer-view.js'
 import type { SwarmState } from '../../state/swarm-state.js'
 import { byCluster } from '../order.js'
-import { Scroll } from './scroll.js'
+import { type Column, Table } from './table.js'
 
 const purposeHints: Readonly<Record<string, string>> = {
   control: 'messages, heartbeats and the ledger',
   gossip: 'pseudo-gradients, passed on by the peers of a cluster',
   bulk: 'parameters, snapshots and datasets, requested by a peer',
 }
+
+type Row = readonly [name: string, peers: readonly PeerView[]]
 
 export function Traffic({ state }: { readonly state: SwarmState }) {
   const all = byCluster(state.peers)
@@ -18,32 +21,15 @@ export function Traffic({ state }: { readonly state: SwarmState }) {
     ...new Set(peers.flatMap((peer) => Object.keys({ ...peer.bytesSent, ...peer.bytesReceived }))),
   ]
   if (purposes.length === 0) return <p class="none">No peer has reported its traffic yet.</p>
-  const row = (name: string, of: readonly PeerView[]) => (
-    <tr key={name}>
-      <th scope="row">{name}</th>
-      {purposes.map((purpose) => (
-        <td key={purpose}>{bytes(of.reduce((sum, { bytesSent }) => sum + (bytesSent[purpose] ?? 0), 0))}</td>
-      ))}
-    </tr>
-  )
-  return (
-    <Scroll label="bytes sent">
-      <table>
-        <thead>
-          <tr>
-            <th scope="col">sent by</th>
-            {purposes.map((purpose) => (
-              <th key={purpose} scope="col" title={purposeHints[purpose]}>
-                {purpose}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {row(peers.length < all.length || state.isLedElsewhere ? 'this machine' : 'all peers', peers)}
-          {peers.map((peer) => row(peer.name, [peer]))}
-        </tbody>
-      </table>
-    </Scroll>
-  )
+  const columns: readonly Column<Row>[] = [
+    { title: 'sent by', cell: ([name]) => name },
+    ...purposes.map((purpose) => ({
+      title: purpose,
+      hint: purposeHints[purpose],
+      cell: ([, of]: Row) => bytes(sum(of.map(({ bytesSent }) => bytesSent[purpose] ?? 0))),
+    })),
+  ]
+  const total: Row = [peers.length < all.length || state.isLedElsewhere ? 'this machine' : 'all peers', peers]
+  const rows = [total, ...peers.map((peer): Row => [peer.name, [peer]])]
+  return <Table label="bytes sent" columns={columns} rows={rows} />
 }
