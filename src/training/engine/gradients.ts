@@ -4,51 +4,42 @@ import { tf } from '../model/tensorflow.js'
 import { arrayGradients } from './gradients/arrays.js'
 import { convolutionGradients } from './gradients/convolutions.js'
 import { elementwiseGradients } from './gradients/elementwise.js'
-import { alias, type Gradient, spread, unbroadcast } from './gradients/gradient.js'
+import { alias, all, binary, type Gradient, spread, transposedBack } from './gradients/gradient.js'
 import { productGradients } from './gradients/products.js'
 
 const gradients: Readonly<Record<string, Gradient>> = {
-  Add: {
-    inputsToSave: ['a', 'b'],
-    of: (dy, [a, b]) => ({ a: () => unbroadcast(dy, a.shape), b: () => unbroadcast(dy, b.shape) }),
-  },
-  Sub: {
-    inputsToSave: ['a', 'b'],
-    of: (dy, [a, b]) => ({ a: () => unbroadcast(dy, a.shape), b: () => unbroadcast(tf.neg(dy), b.shape) }),
-  },
-  Multiply: {
-    inputsToSave: ['a', 'b'],
-    of: (dy, [a, b]) => ({
-      a: () => unbroadcast(tf.mul(dy, b), a.shape),
-      b: () => unbroadcast(tf.mul(dy, a), b.shape),
-    }),
-  },
+  Add: binary(
+    (dy) => dy,
+    (dy) => dy,
+  ),
+  Sub: binary(
+    (dy) => dy,
+    (dy) => tf.neg(dy),
+  ),
+  Multiply: binary(
+    (dy, _a, b) => tf.mul(dy, b),
+    (dy, a) => tf.mul(dy, a),
+  ),
   BatchMatMul: {
     inputsToSave: ['a', 'b'],
-    of: (dy, [a, b], attrs) => {
-      const { transposeA, transposeB } = attrs as unknown as tf.BatchMatMulAttrs
-      return {
-        a: () => (transposeA ? tf.matMul(b, dy, transposeB, true) : tf.matMul(dy, b, false, !transposeB)),
-        b: () => (transposeB ? tf.matMul(dy, a, true, transposeA) : tf.matMul(a, dy, !transposeA, false)),
-      }
-    },
+    of: (dy, [a, b], { transposeA, transposeB }: tf.BatchMatMulAttrs) => ({
+      a: () => (transposeA ? tf.matMul(b, dy, transposeB, true) : tf.matMul(dy, b, false, !transposeB)),
+      b: () => (transposeB ? tf.matMul(dy, a, true, transposeA) : tf.matMul(a, dy, !transposeA, false)),
+    }),
   },
   Sum: {
     inputsToSave: ['x'],
-    of: (dy, [x], attrs) => ({ x: () => spread(dy, x, (attrs as unknown as tf.SumAttrs).axis) }),
+    of: (dy, [x], { axis }: tf.SumAttrs) => ({ x: () => spread(dy, x, axis) }),
   },
   Mean: {
     inputsToSave: ['x'],
-    of: (dy, [x], attrs) => {
-      const { axis } = attrs as unknown as tf.MeanAttrs
-      return { x: () => tf.div(spread(dy, x, axis), x.size / dy.size) }
-    },
+    of: (dy, [x], { axis }: tf.MeanAttrs) => ({ x: () => tf.div(spread(dy, x, axis), x.size / dy.size) }),
   },
   Softmax: {
     outputsToSave: [true],
-    of: (dy, [y], attrs) => {
+    of: (dy, [y], { dim }: tf.SoftmaxAttrs) => {
       const dyY = tf.mul(dy, y)
-      const along = tf.sum(dyY, (attrs as unknown as tf.SoftmaxAttrs).dim, true)
+      const along = tf.sum(dyY, dim, true)
       return { logits: () => tf.sub(dyY, tf.mul(along, y)) }
     },
   },
@@ -69,40 +60,20 @@ const gradients: Readonly<Record<string, Gradient>> = {
   },
   Identity: { of: (dy) => ({ x: () => alias(dy, dy.shape) }) },
   Reshape: { inputsToSave: ['x'], of: (dy, [x]) => ({ x: () => tf.reshape(dy, x.shape) }) },
-  Transpose: {
-    of: (dy, _saved, attrs) => {
-      const { perm } = attrs as unknown as tf.TransposeAttrs
-      return {
-        x: () =>
-          tf.transpose(
-            dy,
-            perm.map((_, i) => perm.indexOf(i)),
-          ),
-      }
-    },
-  },
+  Transpose: { of: (dy, _saved, { perm }: tf.TransposeAttrs) => ({ x: () => transposedBack(dy, perm) }) },
   Concat: {
     saveAllInputs: true,
-    of: (dy, inputs, attrs) => {
-      const { axis } = attrs as unknown as tf.ConcatAttrs
+    of: (dy, inputs, { axis }: tf.ConcatAttrs) => {
       const along = tf.util.parseAxisParam(axis, inputs[0].shape)[0]
-      const parts = tf.split(
-        dy,
-        inputs.map(({ shape }) => shape[along]),
-        along,
-      )
-      return Object.fromEntries(parts.map((part, i) => [i, () => part]))
+      const sizes = inputs.map(({ shape }) => shape[along])
+      const parts = tf.split(dy, sizes, along)
+      return all(parts.length, (at) => parts[at])
     },
   },
-  SplitV: {
-    of: (dys, _saved, attrs) => ({
-      x: () => tf.concat([dys].flat(), (attrs as unknown as tf.SplitVAttrs).axis),
-    }),
-  },
+  SplitV: { of: (dys, _saved, { axis }: tf.SplitVAttrs) => ({ x: () => tf.concat([dys].flat(), axis) }) },
   Slice: {
     inputsToSave: ['x'],
-    of: (dy, [x], attrs) => {
-      const { begin, size } = attrs as unknown as tf.SliceAttrs
+    of: (dy, [x], { begin, size }: tf.SliceAttrs) => {
       const [start, extent] = tf.slice_util.parseSliceParams(x, begin, size)
       const paddings = start.map((before, i): [number, number] => [before, x.shape[i] - before - extent[i]])
       return { x: () => tf.pad(dy, paddings) }
@@ -118,8 +89,8 @@ const otherGradients: Readonly<Record<string, Gradient>> = {
   ...convolutionGradients,
 }
 
-const all = { ...otherGradients, ...gradients }
-const names = Object.keys(all)
+const known = { ...otherGradients, ...gradients }
+const names = Object.keys(known)
 
 /** Registers missing gradients, and leaves those that are already registered. */
 export function registerGradients(): void {
@@ -135,7 +106,7 @@ export function restoreGradients(): void {
 }
 
 function register(kernelName: string): void {
-  const { of, ...saving } = all[kernelName]
-  const gradFunc: tf.GradFunc = (dy, saved, attrs) => of(dy as tf.Tensor, saved, attrs)
+  const { of, ...saving } = known[kernelName]
+  const gradFunc: tf.GradFunc = (dy, saved, attrs) => of(dy as tf.Tensor, saved, attrs as never)
   tf.registerGradient({ kernelName, ...saving, gradFunc })
 }

@@ -148,7 +148,16 @@ export async function openEngine(
   load: Loaders = loaders,
   gpu = providerForGpu(),
 ): Promise<Engine> {
-  return (await chooseEngine(choice, work, load, gpu, int8Checks)).open(work)
+  return (await chooseEngine({ choice, work, load, gpu, checks: int8Checks })).open(work)
+}
+
+/** What an engine is wanted for, and what this machine offers. */
+interface Search {
+  readonly choice: EngineChoice
+  readonly work: Work
+  readonly load: Loaders
+  readonly gpu: ReturnType<typeof providerForGpu>
+  readonly checks: typeof int8Checks
 }
 
 interface Chosen {
@@ -171,20 +180,16 @@ const needsAllGpus = (
   localPeers === 1 &&
   model.operations * batch >= MANY_GPUS_OPERATIONS
 
-async function chooseEngine(
-  asked: EngineChoice,
-  work: Work,
-  load: Loaders,
-  gpu: ReturnType<typeof providerForGpu>,
-  checks: typeof int8Checks,
-): Promise<Chosen> {
+async function chooseEngine(given: Search): Promise<Chosen> {
   registerGradients()
+  const { choice: asked, work, load } = given
   const choice = needsAllGpus(asked, work) ? { ...asked, devices: 'idle' as const } : asked
+  const search = { ...given, choice }
   const name = Array.isArray(choice.devices) ? 'torch' : parseEngineName(choice.engine)
   checkDevice(name, choice.device)
-  if (name === 'auto') return chooseFastest(choice, work, load, gpu, checks)
+  if (name === 'auto') return chooseFastest(search)
   const make = fastEngines.some((fast) => fast === name)
-    ? await checked(name, choice, work, load)
+    ? await checked(name, search)
     : await load[name](choice)
   const advice = aboutUnusedGpus(choice, work, { name, make }, null)
   return { make, open: async (asked) => ({ ...(await made(make, asked, 'requested')), advice }) }
@@ -206,12 +211,8 @@ function aboutUnusedGpus(
 }
 
 /** @throws UserError if the engine is missing or gives wrong results */
-async function checked(
-  name: ConcreteName,
-  choice: EngineChoice,
-  { model, options }: Work,
-  load: Loaders,
-): Promise<MakeEngine> {
+async function checked(name: ConcreteName, { choice, work, load }: Search): Promise<MakeEngine> {
+  const { model, options } = work
   const make = await load[name](choice)
   try {
     const { decoder, packed } = model
@@ -238,13 +239,8 @@ interface Candidate {
 /** Records why an engine is not used. */
 type RuleOut = (name: ConcreteName, error: Error) => void
 
-async function chooseFastest(
-  choice: EngineChoice,
-  work: Work,
-  load: Loaders,
-  gpu: ReturnType<typeof providerForGpu>,
-  checks: typeof int8Checks,
-): Promise<Chosen> {
+async function chooseFastest(search: Search): Promise<Chosen> {
+  const { choice, work, load, gpu } = search
   const ruledOut: string[] = []
   let isAnyBroken = false
   let idleGpu: IdleGpu | undefined
@@ -260,9 +256,9 @@ async function chooseFastest(
     const remedy = error instanceof UserError ? error.remedy : `run with --engine ${name} to see why`
     idleGpu = { engine: name, why: shortReason(error), remedy }
   }
-  const candidates = await findCandidates(choice, work, load, ruleOut, gpu !== null)
+  const candidates = await findCandidates(search, ruleOut)
   if (candidates.some(({ name, make }) => name === 'torch' && make.isOnCpu)) torchRemedy = otherBuilds
-  const slower = await slowerThanCpu(candidates, choice, work, checks)
+  const slower = await slowerThanCpu(candidates, search)
   for (const [{ name }, why] of slower) ruledOut.push(`${name} (${why})`)
   const left = candidates.filter((one) => !slower.has(one))
   const chosen = (await fastestOf(left, work, ruleOut)) ?? (await lastResort(choice, load, ruledOut))
@@ -291,19 +287,14 @@ async function chooseFastest(
 const shortReason = (error: Error): string =>
   (error instanceof UnusableEngine ? error.why : error.message).split('\n')[0]
 
-async function findCandidates(
-  choice: EngineChoice,
-  work: Work,
-  load: Loaders,
-  ruleOut: RuleOut,
-  hasGpu: boolean,
-): Promise<Candidate[]> {
+async function findCandidates(search: Search, ruleOut: RuleOut): Promise<Candidate[]> {
+  const { choice, gpu } = search
   const candidates: Candidate[] = []
   for (const name of fastEngines) {
     try {
       if (!takesDevice(name, choice.device)) throw new Error(`cannot select GPU ${choice.device}`)
-      if (name === 'tensorflow') refuseUnneeded(candidates, hasGpu)
-      candidates.push({ name, make: await checked(name, choice, work, load) })
+      if (name === 'tensorflow') refuseUnneeded(candidates, gpu !== null)
+      candidates.push({ name, make: await checked(name, search) })
     } catch (error) {
       ruleOut(name, error as Error)
     }
@@ -325,18 +316,14 @@ function refuseUnneeded(candidates: readonly Candidate[], hasGpu: boolean): void
  * The engines whose GPU multiplies more slowly than the CPU, as an integrated one may, with the figures. A trial step
  * would not show it: a large model has none, and it runs without int8.
  */
-async function slowerThanCpu(
-  candidates: readonly Candidate[],
-  { threads }: EngineChoice,
-  { model, int8 }: Work,
-  checks: typeof int8Checks,
-): Promise<Map<Candidate, string>> {
+async function slowerThanCpu(candidates: readonly Candidate[], { choice, work, checks }: Search) {
+  const { model, int8 } = work
   const slower = new Map<Candidate, string>()
   const onGpu = candidates.filter((one) => isOnGpu(one) && !isGroup(one) && one.make.productSpeed)
   if (onGpu.length === 0 || !candidates.some(({ name }) => name === 'onnx-cpu')) return slower
   const mayUseInt8 = int8 && checks.isLargeEnough(model) && (await checks.exactRange()) !== null
   if (!mayUseInt8 && !isLargeModel(model)) return slower
-  const speeds = await checks.productSpeeds(threads)
+  const speeds = await checks.productSpeeds(choice.threads)
   const cpu = Math.max(speeds.float32, mayUseInt8 ? speeds.int8 : 0)
   for (const one of onGpu) {
     const why = await one.make.productSpeed!().then(
@@ -374,12 +361,8 @@ async function byTime(candidates: readonly Candidate[], { model, options, batch 
     } catch (error) {
       // A mistake in the model fails on every engine.
       if (error instanceof UserError && error.kind === 'config') throw error
-      ruleOut(
-        name,
-        error instanceof UserError
-          ? error
-          : new FailedTrial(`failed a trial step: ${(error as Error).message}`),
-      )
+      const why = `failed a trial step: ${(error as Error).message}`
+      ruleOut(name, error instanceof UserError ? error : new FailedTrial(why))
     }
     await make.release?.()
   }
@@ -431,7 +414,7 @@ export async function openPlanned(
   machine = thisMachine,
   checks = int8Checks,
 ): Promise<Engine> {
-  const chosen = await chooseEngine(choice, work, load, gpu, checks)
+  const chosen = await chooseEngine({ choice, work, load, gpu, checks })
   const { name, free } = await chosen.open(work)
   const { model, options, batch, microBatch = batch, beside, onlyReads } = work
   const hasSecond = beside?.state !== undefined && !onlyReads && !validatesBetweenRounds(name)

@@ -35,15 +35,14 @@ type TimedStep = Step & { readonly ms: number; readonly emulatedMs: number }
 
 export class LoopTrainer implements Trainer {
   readonly info: EngineInfo
+  readonly #ending = Promise.withResolvers<void>()
   /** Resolves if it has no more steps to take. Rejects once its program keeps failing. */
-  readonly ended: Promise<void>
+  readonly ended = this.#ending.promise
   onValidated: (loss: number) => void = () => {}
   /** Whether the run has other peers. */
   hasCompany: () => boolean = () => false
   /** It does not train ahead in shorter waits. The exchange of a large model always outlasts the copy that this needs. */
   patienceMs: number
-  #end: () => void = () => {}
-  #fail: (error: unknown) => void = () => {}
   /** The program has one model, so calls that use it are serialized. */
   readonly #turns = pLimit(1)
   readonly #pace: Pace
@@ -75,10 +74,6 @@ export class LoopTrainer implements Trainer {
     this.info = { name: 'external', reason, threads: setup.threads, parameters: layout.size, frozen }
     this.patienceMs = isLarge(layout.size) ? 0 : 1_000
     this.#pace = new Pace(setup, performance.now())
-    this.ended = new Promise((resolve, reject) => {
-      this.#end = resolve
-      this.#fail = reject
-    })
     this.ended.catch(() => {})
   }
 
@@ -148,7 +143,7 @@ export class LoopTrainer implements Trainer {
   }
 
   #failed(error: Error): void {
-    if (this.program.isClosed || ++this.#failures >= maxConsecutiveFailures) this.#fail(error)
+    if (this.program.isClosed || ++this.#failures >= maxConsecutiveFailures) this.#ending.reject(error)
     else this.warn(`${error.message}. It is started again.`)
   }
 
@@ -248,7 +243,7 @@ export class LoopTrainer implements Trainer {
     }
     // The last steps are still sent. The round after them begins once they are in the run's model.
     if (step > 1) return []
-    this.#end()
+    this.#ending.resolve()
     throw new RoundAborted('the loop has ended')
   }
 
@@ -275,7 +270,7 @@ export class LoopTrainer implements Trainer {
     if (reply.mistake === undefined) return reply
     // It may still be saving what it has trained.
     if (reply.ended) await this.program.ended().catch(() => {})
-    this.#fail(new UserError('usage', reply.mistake.what, reply.mistake.remedy))
+    this.#ending.reject(new UserError('usage', reply.mistake.what, reply.mistake.remedy))
     throw new RoundAborted('the training loop has an error')
   }
 

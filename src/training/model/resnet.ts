@@ -3,7 +3,7 @@
 // Shapes: B images, H and W their height and width, C channels.
 
 import type { Model, Parameters } from './model.js'
-import { classLoss, evaluateClasses, labelled } from './operations/classes.js'
+import { classifier } from './operations/classes.js'
 import { convolve } from './operations/convolution.js'
 import { layerNorm } from './operations/layer-norm.js'
 import { type ResnetConfig, resnetArchitecture, STAGES } from './resnet-sizes.js'
@@ -11,21 +11,12 @@ import { tf } from './tensorflow.js'
 
 export function resnet(config: ResnetConfig): Model {
   const architecture = resnetArchitecture(config)
-  const head = (p: Parameters) => p['head.weight'] as tf.Tensor2D
   return {
     ...architecture,
     kind: 'resnet',
     operations: operationsOf(config),
-    loss: (p, rows) => {
-      const { values, labels } = labelled(rows)
-      return classLoss(featuresOf(p, values, config), head(p), labels)
-    },
-    evaluate: (p, rows) => {
-      const { values, labels } = labelled(rows)
-      return evaluateClasses(featuresOf(p, values, config), head(p), labels)
-    },
+    ...classifier((p, values) => featuresOf(p, values, config)),
     shallow: () => resnet({ ...config, blocks: 1 }),
-    text: null,
   }
 }
 

@@ -47,8 +47,7 @@ export abstract class Sequence {
 
   /** Computes a mask or table once for all layers. */
   protected shared<Value>(key: string, make: () => Value): Value {
-    if (!this.#shared.has(key)) this.#shared.set(key, make())
-    return this.#shared.get(key) as Value
+    return this.#shared.getOrInsertComputed(key, make) as Value
   }
 }
 

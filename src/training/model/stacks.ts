@@ -14,8 +14,7 @@ export function inStacks(
 ): tf.Tensor2D[][] {
   const [matrices] = lists
   const results = lists.map((): tf.Tensor2D[] => [])
-  for (const shape of new Set(matrices.map((matrix) => String(matrix.shape)))) {
-    const alike = [...matrices.keys()].filter((i) => String(matrices[i].shape) === shape)
+  for (const alike of Map.groupBy(matrices.keys(), (i) => String(matrices[i].shape)).values()) {
     const [R, C] = matrices[alike[0]].shape
     while (alike.length > 0) {
       const batch = alike.splice(0, Math.ceil(VALUES_AT_ONCE / (R * C)))

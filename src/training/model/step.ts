@@ -97,27 +97,16 @@ export function lossAndGradients(
   tokens: tf.Tensor2D,
   model: Model,
 ): LossAndGradients {
-  const names = model.layout.tensors.map((tensor) => tensor.name)
-  const lossOf = (...leaves: tf.Tensor[]) => {
-    return model.loss(Object.fromEntries(names.map((name, i) => [name, leaves[i]])), tokens)
-  }
+  const { file, layout } = model
+  const names = layout.tensors.map(({ name }) => name)
   const leaves = names.map((name) => parameters[name])
-  const { value, grads } = differentiate(() => lossOf(...leaves), leaves, model)
-  return { loss: value, gradients: grads }
-}
-
-/** Like tf.valueAndGrads, whose errors name neither the parameter nor the file. */
-function differentiate(
-  loss: () => tf.Scalar,
-  leaves: tf.Tensor[],
-  { file, layout }: Model,
-): { value: tf.Scalar; grads: tf.Tensor[] } {
+  const loss = () => model.loss(Object.fromEntries(names.map((name, i) => [name, leaves[i]])), tokens)
+  // The errors of tf.valueAndGrads would name neither the parameter nor the file.
   const differentiated = () => tf.engine().gradients(loss, leaves, undefined, true)
-  const result = file === undefined ? differentiated() : runBackward(file, differentiated)
-  const unused = layout.tensors.filter((_, i) => result.grads[i] == null)
-  if (unused.length === 0) return result
-  const names = unused.map(({ name }) => name)
+  const { value, grads } = file === undefined ? differentiated() : runBackward(file, differentiated)
+  const unused = names.filter((_, i) => grads[i] == null)
+  if (unused.length === 0) return { loss: value, gradients: grads }
   throw file === undefined
-    ? new Error(`the loss does not depend on ${names.join(', ')}`)
-    : unusedIn(file, names)
+    ? new Error(`the loss does not depend on ${unused.join(', ')}`)
+    : unusedIn(file, unused)
 }

@@ -1,9 +1,11 @@
 // The trainer in its thread, as used by a peer.
 import assert from 'node:assert/strict'
+import { tmpdir } from 'node:os'
 import { UserError } from '../../../src/base/user-error.js'
 import { RoundAborted, type Trainer, type TrainerSetup } from '../../../src/protocol/ports/trainer.js'
 import { modelSchema } from '../../../src/protocol/swarmfile/model-schema.js'
 import { openTrainer } from '../../../src/training/engine/threads/thread-trainer.js'
+import { run, script } from '../../cli/processes.js'
 import { copyOf } from './sessions.js'
 import { tinySetup } from './setup.js'
 
@@ -126,6 +128,15 @@ describe('A trainer in its thread', () => {
     await assert.rejects(computing.evaluate(theta, 1), RoundAborted)
     await assert.rejects(computing.initial(), RoundAborted)
   })
+
+  for (const [how, code] of [
+    ['exit', 7],
+    ['throw', 1],
+  ] as const)
+    it(`lets its process ${how} during native code, with the usual status`, async () => {
+      const ended = await run(script('../training/engine/exiting-process.js'), [how], tmpdir())
+      assert.equal(ended.code, code, ended.stderr)
+    })
 
   it('interrupts the sleep of an emulated slowdown', async () => {
     const theta = await slow.initial()

@@ -6,12 +6,12 @@ import {
   plainCausalAttention,
   queryBlocks,
 } from '../../../src/training/model/operations/attention.js'
-import { convolve, plainConvolve } from '../../../src/training/model/operations/convolution.js'
+import { convolve } from '../../../src/training/model/operations/convolution.js'
 import { crossEntropy } from '../../../src/training/model/operations/cross-entropy.js'
 import { embed, plainEmbed } from '../../../src/training/model/operations/embedding.js'
-import { gelu, plainGelu } from '../../../src/training/model/operations/gelu.js'
-import { layerNorm, plainLayerNorm } from '../../../src/training/model/operations/layer-norm.js'
-import { plainRmsNorm, rmsNorm } from '../../../src/training/model/operations/rms-norm.js'
+import { gelu } from '../../../src/training/model/operations/gelu.js'
+import { layerNorm } from '../../../src/training/model/operations/layer-norm.js'
+import { rmsNorm } from '../../../src/training/model/operations/rms-norm.js'
 import { angles, plainRotate, rotate } from '../../../src/training/model/operations/rope.js'
 import { plainSwiglu, swiglu } from '../../../src/training/model/operations/swiglu.js'
 import {
@@ -19,6 +19,7 @@ import {
   tiedCrossEntropy,
 } from '../../../src/training/model/operations/tied-cross-entropy.js'
 import { made, onBackend, relativeDifference } from './backend.js'
+import { plainConvolve, plainGelu, plainLayerNorm, plainRmsNorm } from './plain-operations.js'
 import { plainSharedAttention, sharedAttention } from './shared-attention.js'
 
 /** Float32 rounding over sums of a few dozen terms. */
@@ -79,6 +80,7 @@ for (const backend of ['cpu', 'wasm'] as const) {
         [5, 5],
         [150, 150],
         [150, 20],
+        [262, 262],
       ]) {
         const shape = { context, batch: 2, heads: 2, headSize: 4, ...(window < context && { scale: 1 }) }
         const inputs = [5, 6, 7].map((seed) => tf.mul(matrix(context * 2, 8, seed), 3))

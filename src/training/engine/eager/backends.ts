@@ -35,14 +35,11 @@ export async function openBackend(
   // Stops TensorFlow.js from printing a greeting and advice.
   tf.enableProdMode()
   registerGradients()
-  switch (name) {
-    case 'cpu':
-      return openCpu()
-    case 'wasm':
-      return openWasm()
-    case 'tensorflow':
-      return openTensorflow(threads, device, load)
-  }
+  if (name === 'cpu') return openCpu()
+  if (name === 'wasm') return openWasm()
+  const native = await openNative(threads, device, load)
+  registerComposed(name)
+  return { name, ...native }
 }
 
 async function openCpu(): Promise<Backend> {
@@ -75,10 +72,4 @@ async function withoutNewProcessListeners(work: () => Promise<void>): Promise<vo
       if (!before[i].includes(listener)) process.removeListener(event, listener)
     }
   }
-}
-
-async function openTensorflow(threads: number, device: number | null, load: Load): Promise<Backend> {
-  const native = await openNative(threads, device, load)
-  registerComposed('tensorflow')
-  return { name: 'tensorflow', ...native }
 }

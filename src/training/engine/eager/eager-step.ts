@@ -38,9 +38,7 @@ export function eagerGradient(theta: tf.Tensor1D, tokens: Int32Array, settings: 
 function differentiate(theta_P: tf.Tensor1D, tokens: Int32Array, settings: StepSettings): LossAndGradients {
   const { model, microBatch } = settings
   const parameters = unpack(theta_P, model.layout)
-  const gradientOf = (part: MicroBatch) => {
-    return lossAndGradients(parameters, rowsOf(part.tokens, model), model)
-  }
+  const gradientOf = (part: MicroBatch) => lossAndGradients(parameters, rowsOf(part.tokens, model), model)
   const [first, ...rest] = microBatches(tokens, model, microBatch)
   let mean = tf.tidy(() => ({ ...gradientOf(first) }))
   for (const part of rest) {

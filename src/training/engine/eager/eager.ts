@@ -1,5 +1,6 @@
 // The eager engine: runs the model kernel by kernel on the current TensorFlow.js backend.
 
+import { mapValues } from '../../../base/records.js'
 import type { BatchSettings } from '../../../protocol/inner/round-plan.js'
 import type { InnerState } from '../../../protocol/ports/trainer.js'
 import { sumOfSquares } from '../../../protocol/vectors/vector.js'
@@ -89,11 +90,7 @@ class EagerTraining implements TrainingSession {
     const options = { ...this.settings.options, ...adamw }
     const [correction1, correction2] = biasCorrections(options, this.#updates + 1)
     const outputs = tf.tidy(() => {
-      const scalars = {
-        learningRate: tf.scalar(learningRate),
-        correction1: tf.scalar(correction1),
-        correction2: tf.scalar(correction2),
-      }
+      const scalars = mapValues({ learningRate, correction1, correction2 }, (value) => tf.scalar(value))
       return { ...next({ ...before, ...scalars }, options) } as Outputs & tf.TensorContainerObject
     })
     const { theta, m, v } = outputs
@@ -157,7 +154,7 @@ class EagerInference implements InferenceSession {
     return this.#reader.nextLogits(tokens)
   }
 
-  async #read({ tokens, places, last, memory }: PieceNumbers): Promise<ReadNumbers> {
+  async #read({ memory, ...piece }: PieceNumbers): Promise<ReadNumbers> {
     const { model } = this.settings
     const text = textOf(model)
     const { logits, kept } = tf.tidy(() => {
@@ -165,20 +162,12 @@ class EagerInference implements InferenceSession {
         name,
         tf.tensor(memory[name], [...shape]),
       ])
-      const piece = { tokens: integers(tokens), places: integers(places), last: integers(last) }
-      return {
-        ...text.forwardWithCache(unpack(this.#theta, model.layout), {
-          ...piece,
-          memory: Object.fromEntries(named),
-        }),
-      }
+      const ids = mapValues(piece, (values) => tf.tensor1d(values, 'int32'))
+      const parameters = unpack(this.#theta, model.layout)
+      return { ...text.forwardWithCache(parameters, { ...ids, memory: Object.fromEntries(named) }) }
     })
-    const names = Object.keys(kept)
-    const values = await Promise.all(names.map((name) => copyOut(kept[name])))
-    const read = {
-      logits: await copyOut(logits),
-      kept: Object.fromEntries(names.map((name, i) => [name, values[i]])),
-    }
+    const values = await Promise.all(Object.entries(kept).map(async ([name, x]) => [name, await copyOut(x)]))
+    const read = { logits: await copyOut(logits), kept: Object.fromEntries(values) }
     tf.dispose([logits, kept])
     return read
   }
@@ -187,8 +176,6 @@ class EagerInference implements InferenceSession {
     this.#theta.dispose()
   }
 }
-
-const integers = (values: Int32Array): tf.Tensor1D => tf.tensor1d(values, 'int32')
 
 /**
  * A tensor with its own copy of the values, because some backends keep the given array instead of copying it.

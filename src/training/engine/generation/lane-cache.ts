@@ -1,5 +1,6 @@
 // The keys and values of texts that are read side by side, in the two layouts that attention can use.
 /// <reference lib="es2024.arraybuffer" />
+import { mapValues } from '../../../base/records.js'
 import { sum } from '../../../base/statistics.js'
 import { perLane } from '../../model/kv-cache.js'
 import type { TextModel } from '../../model/model.js'
@@ -24,9 +25,7 @@ export const slotBytesOf = (memory: Shapes): number =>
   Float32Array.BYTES_PER_ELEMENT * sum(Object.values(memory).map(([heads, , size]) => heads * size))
 
 export const resized = (memory: Shapes, slots: number, copies = 1): Shapes =>
-  Object.fromEntries(
-    Object.entries(memory).map(([name, [heads, , size]]) => [name, [heads * copies, slots, size]]),
-  )
+  mapValues(memory, ([heads, , size]) => [heads * copies, slots, size] as const)
 
 export const renamed = <Item>(items: Readonly<Record<string, Item>>): Record<string, Item> =>
   Object.fromEntries(Object.entries(items).map(([name, item]) => [perLane(name), item]))

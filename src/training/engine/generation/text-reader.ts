@@ -1,5 +1,6 @@
 // Computes the logits after a text. Keys and values are
 // cached here, so that the model reads every token only once.
+import { mapValues } from '../../../base/records.js'
 import type { TextModel } from '../../model/model.js'
 
 /** Tokens read at once if several are new. The number is small, so that short texts waste little. */
@@ -70,9 +71,7 @@ export class TextMemory {
     private readonly shapes: TextModel['memory'],
     allocate = (length: number) => new Float32Array(length),
   ) {
-    this.values = Object.fromEntries(
-      Object.entries(shapes).map(([name, [heads, T, size]]) => [name, allocate(heads * T * size)]),
-    )
+    this.values = mapValues(shapes, ([heads, T, size]) => allocate(heads * T * size))
   }
 
   /** Copies `count` of [heads, rows, size], from `row` on, to their places in [heads, T, size]. */

@@ -2,6 +2,8 @@
 import { addRows } from '../../model/operations/embedding.js'
 import { tf } from '../../model/tensorflow.js'
 import { type Steps, stridesOf } from '../trace/composed/arrays.js'
+import { padAlong } from '../trace/composed/scan.js'
+import { sizeOf } from '../trace/graph.js'
 import { all, type Gradient, none } from './gradient.js'
 
 export const arrayGradients: Readonly<Record<string, Gradient>> = {
@@ -11,48 +13,41 @@ export const arrayGradients: Readonly<Record<string, Gradient>> = {
   },
   Pack: {
     saveAllInputs: true,
-    of: (dy, inputs, { axis }) => {
-      const parts = tf.unstack(dy, axis as number)
+    of: (dy, inputs, { axis }: tf.PackAttrs) => {
+      const parts = tf.unstack(dy, axis)
       return all(inputs.length, (at) => parts[at])
     },
   },
-  Unpack: {
-    of: (dys, _saved, { axis }) => ({
-      value: () => tf.stack([dys].flat(), axis as number),
-    }),
-  },
+  Unpack: { of: (dys, _saved, { axis }: tf.UnpackAttrs) => ({ value: () => tf.stack([dys].flat(), axis) }) },
   PadV2: {
     inputsToSave: ['x'],
-    of: (dy, [x], { paddings }) => {
-      const begin = (paddings as unknown as readonly [number, number][]).map(([before]) => before)
+    of: (dy, [x], { paddings }: tf.PadV2Attrs) => {
+      const begin = paddings.map(([before]) => before)
       return { x: () => tf.slice(dy, begin, x.shape) }
     },
   },
   Tile: {
     inputsToSave: ['x'],
-    of: (dy, [x], { reps }) => {
+    of: (dy, [x], { reps }: tf.TileAttrs) => {
       // Splits each axis into repeats and content, then sums over the repeats.
-      const shape = x.shape.flatMap((extent, axis) => [(reps as number[])[axis], extent])
+      const shape = x.shape.flatMap((extent, axis) => [reps[axis], extent])
       const repeats = x.shape.map((_, axis) => 2 * axis)
       return { x: () => tf.sum(tf.reshape(dy, shape), repeats) }
     },
   },
-  Reverse: { of: (dy, _saved, { dims }) => ({ x: () => tf.reverse(dy, dims as number[]) }) },
+  Reverse: { of: (dy, _saved, { dims }: tf.ReverseAttrs) => ({ x: () => tf.reverse(dy, dims) }) },
   StridedSlice: {
     inputsToSave: ['x'],
     of: (dy, [x], attrs) => {
       const { steps } = stridesOf(x, attrs)
-      const taken = tf.reshape(
-        dy,
-        steps.map(({ count }) => count),
-      )
+      const counts = steps.map(({ count }) => count)
+      const taken = tf.reshape(dy, counts)
       return { x: () => steps.reduce((part, step, axis) => putBack(part, step, x.shape[axis], axis), taken) }
     },
   },
   GatherV2: {
     inputsToSave: ['x', 'indices'],
-    of: (dy, [x, indices], attrs) => {
-      const { axis, batchDims } = attrs as unknown as tf.GatherV2Attrs
+    of: (dy, [x, indices], { axis, batchDims }: tf.GatherV2Attrs) => {
       const along = tf.util.parseAxisParam(axis, x.shape)[0]
       return { x: () => gathered(dy, x, indices, along, batchDims), indices: () => none(indices) }
     },
@@ -80,20 +75,11 @@ export const arrayGradients: Readonly<Record<string, Gradient>> = {
 
 /** Puts elements that were selected along an axis back in their places, and fills the rest with zeros. */
 function putBack(dy: tf.Tensor, { first, step, count }: Steps, extent: number, axis: number): tf.Tensor {
-  if (step === 1) {
-    const paddings = dy.shape.map((_, i): [number, number] =>
-      i === axis ? [first, extent - first - count] : [0, 0],
-    )
-    return tf.pad(dy, paddings)
-  }
+  if (step === 1) return padAlong(dy, axis, [first, extent - first - count])
   // Index `count` refers to an appended zero.
   const places = new Int32Array(extent).fill(count)
   for (let i = 0; i < count; i++) places[first + i * step] = i
-  const withZero = tf.pad(
-    dy,
-    dy.shape.map((_, i): [number, number] => (i === axis ? [0, 1] : [0, 0])),
-  )
-  return tf.gather(withZero, tf.tensor1d(places, 'int32'), axis)
+  return tf.gather(padAlong(dy, axis, [0, 1]), tf.tensor1d(places, 'int32'), axis)
 }
 
 /** Adds every part of dy at the place in x that it was gathered from. */
@@ -105,10 +91,9 @@ function gathered(
   batchDims: number,
 ): tf.Tensor {
   // x is [batches, before, extent, after], and dy is [batches, before, gathered, after].
-  const product = (shape: readonly number[]) => shape.reduce((size, length) => size * length, 1)
-  const batches = product(x.shape.slice(0, batchDims))
-  const before = product(x.shape.slice(batchDims, axis))
-  const [extent, after] = [x.shape[axis], product(x.shape.slice(axis + 1))]
+  const batches = sizeOf(x.shape.slice(0, batchDims))
+  const before = sizeOf(x.shape.slice(batchDims, axis))
+  const [extent, after] = [x.shape[axis], sizeOf(x.shape.slice(axis + 1))]
   const count = indices.size / batches
   const inFront = tf.transpose(tf.reshape(dy, [batches, before, count, after]), [0, 2, 1, 3])
   const rows = tf.reshape(inFront, [indices.size, before * after]) as tf.Tensor2D

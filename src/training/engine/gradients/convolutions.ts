@@ -1,5 +1,6 @@
 // Gradients of convolutions, which are themselves convolutions.
 import { tf } from '../../model/tensorflow.js'
+import { padAlong } from '../trace/composed/scan.js'
 import type { Gradient } from './gradient.js'
 
 /** Padding before and after height and width. Negative values crop. */
@@ -76,8 +77,8 @@ export const convolutionGradients: Readonly<Record<string, Gradient>> = {
 }
 
 /** Rewrites the convolution with a stride of 1. */
-function plain(dy: tf.Tensor, x: tf.Tensor, filter: tf.Tensor, attrs: tf.NamedAttrMap): Convolution {
-  const { strides, pad, dilations, dimRoundingMode } = attrs as unknown as tf.Conv2DAttrs
+function plain(dy: tf.Tensor, x: tf.Tensor, filter: tf.Tensor, attrs: tf.Conv2DAttrs): Convolution {
+  const { strides, pad, dilations, dimRoundingMode } = attrs
   const info = tf.backend_util.computeConv2DInfo(
     x.shape as [number, number, number, number],
     filter.shape as [number, number, number, number],
@@ -119,11 +120,7 @@ function framed(x: tf.Tensor4D, frame: Frame): [tf.Tensor4D, Pad] {
 /** Inserts `stride - 1` zeros between neighbours along an axis. */
 function spaced(x: tf.Tensor4D, axis: 1 | 2, stride: number): tf.Tensor4D {
   if (stride === 1) return x
-  const apart = tf.expandDims(x, axis + 1)
-  const zeros = tf.pad(
-    apart,
-    apart.shape.map((_, i): [number, number] => [0, i === axis + 1 ? stride - 1 : 0]),
-  )
+  const zeros = padAlong(tf.expandDims(x, axis + 1), axis + 1, [0, stride - 1])
   const whole = tf.reshape(zeros, x.shape.with(axis, x.shape[axis] * stride))
   return tf.slice(whole, 0, x.shape.with(axis, (x.shape[axis] - 1) * stride + 1)) as tf.Tensor4D
 }

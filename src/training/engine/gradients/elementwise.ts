@@ -1,6 +1,6 @@
 // Gradients of elementwise kernels that our own models do not need, but custom models may.
 import { tf } from '../../model/tensorflow.js'
-import { alias, all, type Gradient, none, unbroadcast, where } from './gradient.js'
+import { alias, all, binary, type Gradient, none, unbroadcast, where } from './gradient.js'
 
 const { SELU_SCALE, SELU_SCALEALPHA } = tf.backend_util
 
@@ -21,19 +21,16 @@ const within = (low: number, high: number, x: tf.Tensor, dy: tf.Tensor): tf.Tens
   where(tf.logicalAnd(tf.greaterEqual(x, low), tf.lessEqual(x, high)), dy)
 
 /** Gradient of the maximum or minimum of two inputs. If they are equal, both get it, as in TensorFlow.js. */
-const extreme = (isA: typeof tf.greaterEqual, isB: typeof tf.greaterEqual): Gradient => ({
-  inputsToSave: ['a', 'b'],
-  of: (dy, [a, b]) => ({
-    a: () => unbroadcast(where(isA(a, b), dy), a.shape),
-    b: () => unbroadcast(where(isB(a, b), dy), b.shape),
-  }),
-})
+const extreme = (isA: typeof tf.greaterEqual, isB: typeof tf.greaterEqual): Gradient =>
+  binary(
+    (dy, a, b) => where(isA(a, b), dy),
+    (dy, a, b) => where(isB(a, b), dy),
+  )
 
-/** Step functions and comparisons have a derivative of 0. */
-const flatOfOne: Gradient = { inputsToSave: ['x'], of: (_, [x]) => ({ x: () => none(x) }) }
-const flatOfTwo: Gradient = {
-  inputsToSave: ['a', 'b'],
-  of: (_, [a, b]) => ({ a: () => none(a), b: () => none(b) }),
+/** Step functions and comparisons have a derivative of 0 for all their inputs. */
+function flat(inputs: string[], ...kernels: string[]): Record<string, Gradient> {
+  const of: Gradient['of'] = (_, saved) => Object.fromEntries(saved.map((x, i) => [inputs[i], () => none(x)]))
+  return Object.fromEntries(kernels.map((kernel) => [kernel, { inputsToSave: inputs, of }]))
 }
 
 export const elementwiseGradients: Readonly<Record<string, Gradient>> = {
@@ -51,13 +48,10 @@ export const elementwiseGradients: Readonly<Record<string, Gradient>> = {
   Asin: fromInput((x) => tf.rsqrt(tf.sub(1, tf.square(x)))),
   Acos: fromInput((x) => tf.neg(tf.rsqrt(tf.sub(1, tf.square(x))))),
   Atan: fromInput((x) => tf.reciprocal(tf.add(tf.square(x), 1))),
-  Atan2: {
-    inputsToSave: ['a', 'b'],
-    of: (dy, [a, b]) => {
-      const part = (of: tf.Tensor) => tf.mul(dy, tf.div(of, tf.add(tf.square(a), tf.square(b))))
-      return { a: () => unbroadcast(part(b), a.shape), b: () => unbroadcast(tf.neg(part(a)), b.shape) }
-    },
-  },
+  Atan2: binary(
+    (dy, a, b) => tf.mul(dy, tf.div(b, tf.add(tf.square(a), tf.square(b)))),
+    (dy, a, b) => tf.neg(tf.mul(dy, tf.div(a, tf.add(tf.square(a), tf.square(b))))),
+  ),
   Sinh: fromInput(tf.cosh),
   Cosh: fromInput(tf.sinh),
   Tanh: fromOutput((y) => tf.sub(1, tf.square(y))),
@@ -67,10 +61,9 @@ export const elementwiseGradients: Readonly<Record<string, Gradient>> = {
 
   ClipByValue: {
     inputsToSave: ['x'],
-    of: (dy, [x], attrs) => {
-      const { clipValueMin, clipValueMax } = attrs as unknown as tf.ClipByValueAttrs
-      return { x: () => within(clipValueMin, clipValueMax, x, dy) }
-    },
+    of: (dy, [x], { clipValueMin, clipValueMax }: tf.ClipByValueAttrs) => ({
+      x: () => within(clipValueMin, clipValueMax, x, dy),
+    }),
   },
   Relu6: {
     inputsToSave: ['x'],
@@ -78,9 +71,7 @@ export const elementwiseGradients: Readonly<Record<string, Gradient>> = {
   },
   LeakyRelu: {
     inputsToSave: ['x'],
-    of: (dy, [x], attrs) => ({
-      x: () => tf.mul(dy, tf.step(x, (attrs as unknown as tf.LeakyReluAttrs).alpha)),
-    }),
+    of: (dy, [x], { alpha }: tf.LeakyReluAttrs) => ({ x: () => tf.mul(dy, tf.step(x, alpha)) }),
   },
   Prelu: {
     inputsToSave: ['x', 'alpha'],
@@ -99,20 +90,14 @@ export const elementwiseGradients: Readonly<Record<string, Gradient>> = {
   }),
   Softplus: fromInput(tf.sigmoid),
 
-  RealDiv: {
-    inputsToSave: ['a', 'b'],
-    of: (dy, [a, b]) => ({
-      a: () => unbroadcast(tf.div(dy, b), a.shape),
-      b: () => unbroadcast(tf.neg(tf.mul(dy, tf.div(a, tf.square(b)))), b.shape),
-    }),
-  },
-  Mod: {
-    inputsToSave: ['a', 'b'],
-    of: (dy, [a, b]) => ({
-      a: () => unbroadcast(dy, a.shape),
-      b: () => unbroadcast(tf.neg(tf.mul(dy, tf.floor(tf.div(a, b)))), b.shape),
-    }),
-  },
+  RealDiv: binary(
+    (dy, _a, b) => tf.div(dy, b),
+    (dy, a, b) => tf.neg(tf.mul(dy, tf.div(a, tf.square(b)))),
+  ),
+  Mod: binary(
+    (dy) => dy,
+    (dy, a, b) => tf.neg(tf.mul(dy, tf.floor(tf.div(a, b)))),
+  ),
   Pow: {
     inputsToSave: ['a', 'b'],
     outputsToSave: [true],
@@ -125,13 +110,10 @@ export const elementwiseGradients: Readonly<Record<string, Gradient>> = {
       },
     }),
   },
-  SquaredDifference: {
-    inputsToSave: ['a', 'b'],
-    of: (dy, [a, b]) => {
-      const ofA = () => tf.mul(dy, tf.mul(2, tf.sub(a, b)))
-      return { a: () => unbroadcast(ofA(), a.shape), b: () => unbroadcast(tf.neg(ofA()), b.shape) }
-    },
-  },
+  SquaredDifference: binary(
+    (dy, a, b) => tf.mul(dy, tf.mul(2, tf.sub(a, b))),
+    (dy, a, b) => tf.neg(tf.mul(dy, tf.mul(2, tf.sub(a, b)))),
+  ),
   Maximum: extreme(tf.greaterEqual, tf.less),
   Minimum: extreme(tf.lessEqual, tf.greater),
   AddN: { saveAllInputs: true, of: (dy, inputs) => all(inputs.length, () => alias(dy, dy.shape)) },
@@ -145,29 +127,9 @@ export const elementwiseGradients: Readonly<Record<string, Gradient>> = {
   },
   Cast: { of: (dy) => ({ x: () => alias(dy, dy.shape) }) },
 
-  Ceil: flatOfOne,
-  Floor: flatOfOne,
-  Round: flatOfOne,
-  Sign: flatOfOne,
-  Step: flatOfOne,
-  OnesLike: flatOfOne,
-  ZerosLike: flatOfOne,
-  IsFinite: flatOfOne,
-  IsInf: flatOfOne,
-  IsNan: flatOfOne,
-  LogicalNot: flatOfOne,
-  ArgMax: flatOfOne,
-  ArgMin: flatOfOne,
-  All: flatOfOne,
-  Any: flatOfOne,
-  OneHot: { inputsToSave: ['indices'], of: (_, [indices]) => ({ indices: () => none(indices) }) },
-  FloorDiv: flatOfTwo,
-  Equal: flatOfTwo,
-  NotEqual: flatOfTwo,
-  Greater: flatOfTwo,
-  GreaterEqual: flatOfTwo,
-  Less: flatOfTwo,
-  LessEqual: flatOfTwo,
-  LogicalAnd: flatOfTwo,
-  LogicalOr: flatOfTwo,
+  ...flat(['x'], 'Ceil', 'Floor', 'Round', 'Sign', 'Step', 'OnesLike', 'ZerosLike'),
+  ...flat(['x'], 'IsFinite', 'IsInf', 'IsNan', 'LogicalNot', 'ArgMax', 'ArgMin', 'All', 'Any'),
+  ...flat(['indices'], 'OneHot'),
+  ...flat(['a', 'b'], 'FloorDiv', 'LogicalAnd', 'LogicalOr'),
+  ...flat(['a', 'b'], 'Equal', 'NotEqual', 'Greater', 'GreaterEqual', 'Less', 'LessEqual'),
 }

@@ -2,7 +2,25 @@
 import { tf } from '../../model/tensorflow.js'
 
 export type Gradient = Omit<tf.GradConfig, 'kernelName' | 'gradFunc'> & {
-  readonly of: (dy: tf.Tensor, saved: tf.Tensor[], attrs: tf.NamedAttrMap) => Record<string, () => tf.Tensor>
+  /** Each kernel declares the type of its own attributes. */
+  readonly of: (dy: tf.Tensor, saved: tf.Tensor[], attrs: never) => Record<string, () => tf.Tensor>
+}
+
+type OfOperand = (dy: tf.Tensor, a: tf.Tensor, b: tf.Tensor) => tf.Tensor
+
+/** Gradient of a kernel that broadcasts its two inputs, from their gradients in the shape of the result. */
+export const binary = (ofA: OfOperand, ofB: OfOperand): Gradient => ({
+  inputsToSave: ['a', 'b'],
+  of: (dy, [a, b]) => ({
+    a: () => unbroadcast(ofA(dy, a, b), a.shape),
+    b: () => unbroadcast(ofB(dy, a, b), b.shape),
+  }),
+})
+
+/** Undoes the transpose with this order of axes. */
+export function transposedBack(x: tf.Tensor, order: readonly number[]): tf.Tensor {
+  const inverse = order.map((_, i) => order.indexOf(i))
+  return tf.transpose(x, inverse)
 }
 
 /** Sums over the axes along which a tensor of this shape was broadcast. */

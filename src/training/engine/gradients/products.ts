@@ -1,15 +1,15 @@
 // Gradients of kernels that sum, multiply, choose or normalise along axes.
 import { tf } from '../../model/tensorflow.js'
 import { moved, recurrence, runningProduct } from '../trace/composed/scan.js'
-import { all, type Gradient, none, spread, unbroadcast, where } from './gradient.js'
+import { all, type Gradient, none, spread, transposedBack, unbroadcast, where } from './gradient.js'
 
 /** Gradient of the maximum or minimum along axes. */
 const along: Gradient = {
   inputsToSave: ['x'],
   outputsToSave: [true],
-  of: (dy, [x, y], { axis, reductionIndices = axis }) => {
+  of: (dy, [x, y], { axis, reductionIndices = axis }: tf.MinAttrs & Partial<tf.MaxAttrs>) => {
     const kept = [...x.shape]
-    for (const reduced of tf.util.parseAxisParam(reductionIndices as number[], x.shape)) kept[reduced] = 1
+    for (const reduced of tf.util.parseAxisParam(reductionIndices, x.shape)) kept[reduced] = 1
     const [ySpread, dySpread] = [y, dy].map((tensor) => tf.reshape(tensor, kept))
     return { x: () => where(tf.equal(x, ySpread), tf.mul(dySpread, tf.onesLike(x))) }
   },
@@ -21,22 +21,20 @@ export const productGradients: Readonly<Record<string, Gradient>> = {
   // Multiplies the other factors instead of dividing the product, which would fail for a factor of 0.
   Prod: {
     inputsToSave: ['x'],
-    of: (dy, [x], { axis }) => ({
-      x: () => tf.mul(spread(dy, x, axis as number[]), productOfOthers(x, axis as number[])),
+    of: (dy, [x], { axis }: tf.ProdAttrs) => ({
+      x: () => tf.mul(spread(dy, x, axis), productOfOthers(x, axis)),
     }),
   },
   Cumsum: {
-    of: (dy, _saved, attrs) => {
-      const { axis, exclusive, reverse } = attrs as unknown as tf.CumsumAttrs
-      return { x: () => tf.cumsum(dy, axis, exclusive, !reverse) }
-    },
+    of: (dy, _saved, { axis, exclusive, reverse }: tf.CumsumAttrs) => ({
+      x: () => tf.cumsum(dy, axis, exclusive, !reverse),
+    }),
   },
   // Each element is a factor of all later products. The derivative
   // is the product before it, times the factors up to there.
   Cumprod: {
     inputsToSave: ['x'],
-    of: (dy, [x], attrs) => {
-      const { axis, exclusive, reverse } = attrs as unknown as tf.CumprodAttrs
+    of: (dy, [x], { axis, exclusive, reverse }: tf.CumprodAttrs) => {
       const at = tf.util.parseAxisParam(axis, x.shape)[0]
       const next = moved(x, 1, 1, at, !reverse)
       const ofProducts = exclusive ? moved(dy, 1, 0, at, !reverse) : dy
@@ -56,8 +54,8 @@ export const productGradients: Readonly<Record<string, Gradient>> = {
   },
   Einsum: {
     saveAllInputs: true,
-    of: (dy, inputs, attrs) => {
-      const [given, result] = (attrs as unknown as tf.EinsumAttrs).equation.replaceAll(' ', '').split('->')
+    of: (dy, inputs, { equation }: tf.EinsumAttrs) => {
+      const [given, result] = equation.replaceAll(' ', '').split('->')
       const names = given.split(',')
       return all(inputs.length, (at) => {
         const [own, others] = [names[at], names.toSpliced(at, 1)]
@@ -74,8 +72,7 @@ export const productGradients: Readonly<Record<string, Gradient>> = {
   },
   FusedBatchNorm: {
     inputsToSave: ['x', 'mean', 'variance', 'scale'],
-    of: (dy, [x, mean, variance, scale], attrs) => {
-      const { varianceEpsilon } = attrs as unknown as tf.FusedBatchNormAttrs
+    of: (dy, [x, mean, variance, scale], { varianceEpsilon }: tf.FusedBatchNormAttrs) => {
       const inverse = tf.rsqrt(tf.add(variance, varianceEpsilon))
       const centred = tf.sub(x, mean)
       const ofNormal = scale == null ? dy : tf.mul(dy, scale)
@@ -102,16 +99,12 @@ export const productGradients: Readonly<Record<string, Gradient>> = {
 }
 
 /** For every element, the product of the others along these axes. */
-function productOfOthers(x: tf.Tensor, axis: number[]): tf.Tensor {
+function productOfOthers(x: tf.Tensor, axis: tf.ProdAttrs['axis']): tf.Tensor {
   const reduced = tf.util.parseAxisParam(axis, x.shape)
   const order = [...x.shape.keys()].sort((a, b) => Number(reduced.includes(a)) - Number(reduced.includes(b)))
   const inOrder = tf.transpose(x, order)
   const count = reduced.reduce((size, at) => size * x.shape[at], 1)
   const rows = tf.reshape(inOrder, [x.size / count, count])
   const [before, after] = [false, true].map((reverse) => runningProduct(rows, 1, true, reverse))
-  const others = tf.reshape(tf.mul(before, after), inOrder.shape)
-  return tf.transpose(
-    others,
-    order.map((_, i) => order.indexOf(i)),
-  )
+  return transposedBack(tf.reshape(tf.mul(before, after), inOrder.shape), order)
 }

@@ -55,13 +55,9 @@ export async function convert(model: Model, range: Int8Range, path: string, thre
 /** Closes the file again, as Windows lets no program map one that is open for writing. */
 async function writeAt(path: string, at: number, values: ArrayBufferView): Promise<void> {
   const bytes = bytesUnder(values)
-  const file = await open(path, 'r+')
-  try {
-    for (let done = 0; done < bytes.length;)
-      done += (await file.write(bytes, done, bytes.length - done, at + done)).bytesWritten
-  } finally {
-    await file.close()
-  }
+  await using file = await open(path, 'r+')
+  for (let done = 0; done < bytes.length;)
+    done += (await file.write(bytes, done, bytes.length - done, at + done)).bytesWritten
 }
 
 /** The median KL divergence per token. In a random text, a few very sensitive tokens would dominate the mean. */

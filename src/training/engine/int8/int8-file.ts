@@ -91,11 +91,7 @@ async function sweep(file: Int8File): Promise<string[]> {
 /** Reads `length` bytes at each offset, and concatenates them. */
 async function readAt(path: string, offsets: readonly number[], length: number): Promise<Buffer> {
   const bytes = Buffer.alloc(offsets.length * length)
-  const handle = await open(path)
-  try {
-    for (const [i, offset] of offsets.entries()) await handle.read(bytes, i * length, length, offset)
-    return bytes
-  } finally {
-    await handle.close()
-  }
+  await using handle = await open(path)
+  for (const [i, offset] of offsets.entries()) await handle.read(bytes, i * length, length, offset)
+  return bytes
 }

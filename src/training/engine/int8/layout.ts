@@ -14,6 +14,9 @@ const ALIGNMENT = 64
  */
 const PANEL = { columns: 256, minOutputs: 2048 }
 
+export const panelOf = (outputs: number): number =>
+  outputs >= PANEL.minOutputs && outputs % PANEL.columns === 0 ? PANEL.columns : outputs
+
 /** A matrix [inputs, outputs] of int8 weights, with a float32 scale for each output. Offsets are in bytes. */
 export interface Int8Matrix {
   readonly inputs: number
@@ -65,7 +68,7 @@ export function int8Layout({ tensors }: Pick<Base, 'tensors'>): Int8Layout {
     outputs,
     // A block has to be a power of 2 that divides the inputs.
     block: Math.min(block, inputs & -inputs),
-    panel: outputs >= PANEL.minOutputs && outputs % PANEL.columns === 0 ? PANEL.columns : outputs,
+    panel: panelOf(outputs),
     weightsAt: reserve(inputs * outputs),
     scalesAt: floats(outputs),
   })

@@ -9,7 +9,7 @@ import type { Int8Matrix } from './layout.js'
 export const INT8_PRODUCT = 'MatMulIntegerToFloat'
 export const MAX_LEVEL = 127
 /** The fast kernels multiply unsigned activations by signed weights. */
-const ZERO_POINT = 128
+export const ZERO_POINT = 128
 /** Keeps the scale of zeros above 0. */
 export const TINY = 1e-20
 
@@ -66,11 +66,17 @@ export function scalesAlong(record: Recording, x: Value, axis: number): Value {
   return record.binary('Div', largest, record.scalar(MAX_LEVEL))
 }
 
+/** x W in float32, for each matrix of W. */
+export function batchedProduct(record: Recording, x: Quantized, w: Quantized): Value {
+  const inputs = [x.levels, w.levels, x.scales, w.scales, record.scalar(ZERO_POINT, 'uint8')]
+  const shape = w.levels.shape.with(-2, x.levels.shape.at(-2)!)
+  return record.one(INT8_PRODUCT, inputs, shape, {}, 'float32', 'com.microsoft')
+}
+
 /** x W in float32, [N, M]. W is [K, M], or [P, K, M / P] in P panels. */
 export function int8Product(record: Recording, x: Quantized, w: Quantized): Value {
-  const inputs = [x.levels, w.levels, x.scales, w.scales, record.scalar(ZERO_POINT, 'uint8')]
-  const shape = w.levels.shape.with(-2, x.levels.shape[0])
-  const product = record.one(INT8_PRODUCT, inputs, shape, {}, 'float32', 'com.microsoft')
+  const product = batchedProduct(record, x, w)
+  const { shape } = product
   if (shape.length === 2) return product
   const [P, N, panel] = shape
   return record.reshape(record.one('Transpose', [product], [N, P, panel], { perm: [1, 0, 2] }), [
@@ -81,8 +87,7 @@ export function int8Product(record: Recording, x: Quantized, w: Quantized): Valu
 
 export const int8Kernels: Readonly<Record<string, KernelRecorder>> = {
   /** Multiplies x by each of some matrices in a file. */
-  Int8Products: (record, { x }, attrs) => {
-    const { path, matrices } = attrs as unknown as { path: string; matrices: readonly Int8Matrix[] }
+  Int8Products: (record, { x }, { path, matrices }: { path: string; matrices: readonly Int8Matrix[] }) => {
     const tokens = quantizeTokens(record, x, matrices[0].block)
     return matrices.map(({ inputs, outputs, panel, weightsAt, scalesAt }) => {
       const panels = panel < outputs ? [outputs / panel] : []

@@ -3,7 +3,7 @@
 import { sum } from '../../../base/statistics.js'
 import { type Int8Range, int8Ranges } from '../../../protocol/inner/packed-row.js'
 import { compile, onCpu } from '../onnx/runtime.js'
-import { onnxType } from '../trace/elementwise.js'
+import { cast } from '../trace/elementwise.js'
 import type { Value } from '../trace/graph.js'
 import type { Recording } from '../trace/recording.js'
 import { ROTATION } from './layout.js'
@@ -81,7 +81,7 @@ export async function productSpeeds(
   const shape = [size, size]
   const inFloat32 = graphOf((record) => {
     const halves = record.graph.constant(new Uint16Array(size * size), { type: 'float16', shape })
-    const weights = record.one('Cast', [halves], shape, { to: onnxType.float32 }, 'float32')
+    const weights = cast(record, halves, 'float32')
     return { y: record.one('MatMul', [ones(record, tokens, size), weights], [tokens, size]) }
   })
   const inInt8 = graphOf((record) => {

@@ -10,27 +10,8 @@ import { COLUMNS, ROW, stripKernels } from './strip-kernels.js'
 
 const FLOAT = Float32Array.BYTES_PER_ELEMENT
 
-export interface Quantizer {
-  /** Reads a layer from the base at this path. @param mean is subtracted from each row */
-  load(path: string, source: Int8Layer['source'], mean?: Float32Array): Promise<void>
-  /**
-   * Quantizes the loaded layer. The next call overwrites the result.
-   *
-   * @param isTransposed whether the layer is stored as [outputs, inputs]
-   * @param smoothing divides the weights of each input
-   */
-  quantize(
-    matrix: Int8Matrix,
-    isTransposed: boolean,
-    smoothing?: Float32Array,
-  ): { levels: Int8Array; scales: Float32Array }
-}
-
 /** @param shapes of all layers */
-export async function openQuantizer(
-  shapes: readonly (readonly number[])[],
-  range: Int8Range,
-): Promise<Quantizer> {
+export async function openQuantizer(shapes: readonly (readonly number[])[], range: Int8Range) {
   // With room for a last strip that reaches beyond its matrix.
   const side = COLUMNS * Math.ceil(Math.max(...shapes.flat()) / COLUMNS + 1)
   const size = Math.max(...shapes.map(sizeOf)) + COLUMNS * side
@@ -43,7 +24,8 @@ export async function openQuantizer(
   const floats = (at: number, length: number) => new Float32Array(memory.buffer, at, length)
   const [kernels, runtime] = [stripKernels(memory), await loadRuntime()]
   return {
-    load: async (path, source, mean) => {
+    /** Reads a layer from the base at this path. @param mean is subtracted from each row */
+    load: async (path: string, source: Int8Layer['source'], mean?: Float32Array) => {
       const graph = graphOf((record) => {
         const wide = dequantizedTensor(record, path, source)
         const row = mean && record.graph.constant(mean, { type: 'float32', shape: [mean.length] })
@@ -53,7 +35,14 @@ export async function openQuantizer(
       const widen = await compileInPlace(graph, onCpu(1))
       await widen({}, { weights }).finally(widen.dispose)
     },
-    quantize: ({ inputs, outputs, block, panel }, isTransposed, smoothing) => {
+    /**
+     * Quantizes the loaded layer. The next call overwrites the result.
+     *
+     * @param isTransposed whether the layer is stored as [outputs, inputs]
+     * @param smoothing divides the weights of each input
+     */
+    quantize: (matrix: Int8Matrix, isTransposed: boolean, smoothing?: Float32Array) => {
+      const { inputs, outputs, block, panel } = matrix
       const factors = floats(factorsAt, inputs)
       for (let k = 0; k < inputs; k++) factors[k] = 1 / Math.sqrt(block) / (smoothing?.[k] ?? 1)
       const end = inputs * ROW

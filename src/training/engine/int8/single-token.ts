@@ -1,7 +1,7 @@
 // Speeds up the int8 products of a single token. ONNX Runtime repacks a mapped matrix for every product, which takes
 // longer than multiplying one row by it. Its matrix-vector kernel for x86 reads the matrix where it lies, but only
 // without a zero point z. So this computes (x - z) W as x W - z W.
-import { onnxType } from '../trace/elementwise.js'
+import { cast } from '../trace/elementwise.js'
 import type { Graph, Node, Value } from '../trace/graph.js'
 import type { Recording } from '../trace/recording.js'
 import { rewrite } from '../trace/rewrite.js'
@@ -13,7 +13,7 @@ const isOfOneToken = ({ operator, inputs }: Node): boolean =>
 
 function times(record: Recording, x: Value, weights: Value): Value {
   const sums = record.one('MatMulInteger', [x, weights], weights.shape.with(-2, 1), {}, 'int32')
-  return record.one('Cast', [sums], sums.shape, { to: onnxType.float32 }, 'float32')
+  return cast(record, sums, 'float32')
 }
 
 /** Rewrites the graph's single-token products. It precomputes z W, which takes about as long as one token. */

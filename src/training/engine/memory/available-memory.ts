@@ -39,17 +39,10 @@ function machineAvailable(read: ReadText): number | null {
 
 /** Bytes available in the process's control group and in each of its parents. */
 const groupsAvailable = (read: ReadText): number[] =>
-  controlGroups('memory', read).map(({ folder, version }) => groupAvailable(read, folder, files[version]))
+  controlGroups('memory', read).map((group) => groupAvailable(read, group))
 
-interface GroupFiles {
-  readonly limit: string
-  readonly used: string
-  /** Matches the entries of memory.stat for file cache that is released on demand. */
-  readonly cache: RegExp
-}
-
-/** File names by version of the interface. */
-const files: Record<ControlGroup['version'], GroupFiles> = {
+/** By version of the interface. `cache` matches the entries of memory.stat for file cache that is released on demand. */
+const files = {
   1: {
     limit: 'memory.limit_in_bytes',
     used: 'memory.usage_in_bytes',
@@ -58,13 +51,14 @@ const files: Record<ControlGroup['version'], GroupFiles> = {
   2: { limit: 'memory.max', used: 'memory.current', cache: /^(?:in)?active_file (\d+)$/gm },
 }
 
-function groupAvailable(read: ReadText, group: string, { limit, used, cache }: GroupFiles): number {
-  const limitBytes = Number.parseInt(read(`${group}/${limit}`) ?? '', 10)
-  const taken = Number.parseInt(read(`${group}/${used}`) ?? '', 10)
+function groupAvailable(read: ReadText, { folder, version }: ControlGroup): number {
+  const { limit, used, cache } = files[version]
+  const limitBytes = Number.parseInt(read(`${folder}/${limit}`) ?? '', 10)
+  const taken = Number.parseInt(read(`${folder}/${used}`) ?? '', 10)
   // `max`, or no such file: no limit.
   if (Number.isNaN(limitBytes) || Number.isNaN(taken)) return Number.POSITIVE_INFINITY
   const givenUp = sum(
-    [...(read(`${group}/memory.stat`) ?? '').matchAll(cache)].map(([, bytes]) => Number(bytes)),
+    [...(read(`${folder}/memory.stat`) ?? '').matchAll(cache)].map(([, bytes]) => Number(bytes)),
   )
   return Math.max(0, limitBytes - taken + givenUp)
 }

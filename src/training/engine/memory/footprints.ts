@@ -183,9 +183,5 @@ const bufferBytes = ({ size }: Layout): number => size * Float32Array.BYTES_PER_
 /** Caches the result for each number of rows. */
 function memoized(compute: (rows: number) => Promise<number>): (rows: number) => Promise<number> {
   const known = new Map<number, Promise<number>>()
-  return (rows) => {
-    const found = known.get(rows) ?? compute(rows)
-    known.set(rows, found)
-    return found
-  }
+  return (rows) => known.getOrInsertComputed(rows, compute)
 }

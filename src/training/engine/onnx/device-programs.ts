@@ -63,11 +63,8 @@ export class DevicePrograms {
     const rows = largest <= last && last <= 2 * largest ? last : largest
     this.#lastRows[purpose] = rows
     const blank = (at: number) => (at % rowLength < rowLength - predictions ? 0 : -1)
-    return idsOf(
-      this.runtime,
-      Int32Array.from({ length: rows * rowLength }, (_, at) => part[at] ?? blank(at)),
-      rows,
-    )
+    const filled = Int32Array.from({ length: rows * rowLength }, (_, at) => part[at] ?? blank(at))
+    return idsOf(this.runtime, filled, rows)
   }
 
   step(rows: number): Promise<Program> {
@@ -110,12 +107,11 @@ export class DevicePrograms {
   }
 
   #get(key: string, traceIt: () => Promise<Graph>, resident?: readonly string[]): Promise<Program> {
-    const known = this.#known.get(key)
-    if (known !== undefined) return known
-    const made = traceIt().then((graph) => this.compile(graph, resident))
-    this.#known.set(key, made)
-    made.catch(() => this.#known.delete(key))
-    return made
+    return this.#known.getOrInsertComputed(key, () => {
+      const made = traceIt().then((graph) => this.compile(graph, resident))
+      made.catch(() => this.#known.delete(key))
+      return made
+    })
   }
 }
 

@@ -106,17 +106,10 @@ export class DeviceTraining implements TrainingSession {
     const { runtime } = this.programs
     const options = { ...this.programs.options, ...adamw }
     const [correction1, correction2] = biasCorrections(options, this.#updates + 1)
-    return {
-      ...named(STATE, this.#state),
-      learningRate: scalar(runtime, learningRate),
-      correction1: scalar(runtime, correction1),
-      correction2: scalar(runtime, correction2),
-      ...(options.split && {
-        beta1: scalar(runtime, options.beta1),
-        beta2: scalar(runtime, options.beta2),
-        weightDecay: scalar(runtime, options.weightDecay),
-      }),
-    }
+    const { split, beta1, beta2, weightDecay } = options
+    const numbers = { learningRate, correction1, correction2, ...(split && { beta1, beta2, weightDecay }) }
+    const scalars = Object.entries(numbers).map(([name, value]) => [name, scalar(runtime, value)])
+    return { ...named(STATE, this.#state), ...Object.fromEntries(scalars) }
   }
 
   /** Runs a program that computes the next state, and returns its other outputs. */

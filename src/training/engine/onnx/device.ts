@@ -14,9 +14,7 @@ const devices = new Map<string, Device>()
 let holder: { readonly device: Device; readonly program: Open } | undefined
 
 export function deviceOf(provider: Provider, index: number): Device {
-  const key = `${provider} ${index}`
-  if (!devices.has(key)) devices.set(key, new Device(provider, index))
-  return devices.get(key)!
+  return devices.getOrInsertComputed(`${provider} ${index}`, () => new Device(provider, index))
 }
 
 export class Device {

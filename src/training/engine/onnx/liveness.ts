@@ -60,14 +60,8 @@ export const bucketBytes = (bytes: number): number => BUCKETS.find((bucket) => b
 
 /** On WebGPU, a free buffer is kept for its own bucket, so the peaks of all buckets add up. */
 export function peakInBuckets(graph: Graph): number {
-  const buffers = assignBuffers(graph)
-  const bucketOf = ({ like }: Buffer) => bucketBytes(bytesOf(like))
-  const peakIn = (bucket: number) =>
-    peakOf(
-      buffers.filter((buffer) => bucketOf(buffer) === bucket),
-      () => bucket,
-    )
-  return sum(Array.from(new Set(buffers.map(bucketOf)), peakIn))
+  const buckets = Map.groupBy(assignBuffers(graph), ({ like }) => bucketBytes(bytesOf(like)))
+  return sum(Array.from(buckets, ([bucket, buffers]) => peakOf(buffers, () => bucket)))
 }
 
 function peakOf(buffers: readonly Buffer[], bytesFor: (value: Value) => number): number {

@@ -1,4 +1,5 @@
 // Adapts a graph to ONNX Runtime's GPU providers, which have fewer operators than the CPU provider.
+import { moved } from '../trace/arrays.js'
 import { type Graph, producer, sameShape, scalarOf, sizeOf, type Value } from '../trace/graph.js'
 import type { Recording } from '../trace/recording.js'
 import { type RewriteContext, type Rule, rewrite } from '../trace/rewrite.js'
@@ -63,12 +64,7 @@ const plainProduct: Rule = (node, { record }) => {
 /** Swaps the last two axes, together with a transpose just before. */
 function transposed(record: Recording, x: Value): Value {
   const last = x.shape.length - 1
-  const perm = [...Array(last - 1).keys(), last, last - 1]
-  const shape = perm.map((axis) => x.shape[axis])
-  const made = producer(x)
-  if (made?.operator !== 'Transpose') return record.one('Transpose', [x], shape, { perm })
-  const before = made.attributes.perm as readonly number[]
-  return record.one('Transpose', made.inputs, shape, { perm: perm.map((axis) => before[axis]) })
+  return moved(record, x, [...Array(last - 1).keys(), last, last - 1])
 }
 
 /** The buffers that a shader may bind on every device. */

@@ -62,18 +62,18 @@ function graphProto(graph: Graph, names: Map<number, string>, sequence?: string)
       made.add(nameOf(value))
       writeConstant(proto, value)
     }
-    for (const node of graph.nodes) {
-      node.inputs.forEach(use)
-      bytes(proto, 1, nodeProto(node, nameOf))
+    for (const { operator, domain, inputs, outputs, attributes } of graph.nodes) {
+      inputs.forEach(use)
+      bytes(proto, 1, nodeProto(operator, domain, inputs.map(nameOf), outputs.map(nameOf), attributes))
     }
     for (const { name, value } of graph.outputs) {
       // An output that was not computed by a node, or that already has another name, is copied.
       if (names.get(value.id) === name && value.source.kind === 'node') continue
       use(value)
-      bytes(proto, 1, rawNode('Identity', '', [nameOf(value)], [name], {}))
+      bytes(proto, 1, nodeProto('Identity', '', [nameOf(value)], [name], {}))
     }
     if (sequence !== undefined) {
-      bytes(proto, 1, rawNode('SequenceEmpty', '', [], [sequence], {}))
+      bytes(proto, 1, nodeProto('SequenceEmpty', '', [], [sequence], {}))
       const untyped = message((info) => text(info, 1, sequence))
       bytes(proto, 12, untyped)
     }
@@ -96,7 +96,7 @@ function writeConstant(proto: BinaryWriter, value: Value): void {
   } else if (source.kind === 'uniform') {
     bytes(proto, 5, tensorProto(`${name}.shape`, 7, [shape.length], BigInt64Array.from(shape, BigInt)))
     bytes(proto, 5, tensorProto(`${name}.value`, onnxType[type], [], filled(type, 1, source.value)))
-    bytes(proto, 1, rawNode('Expand', '', [`${name}.value`, `${name}.shape`], [name], {}))
+    bytes(proto, 1, nodeProto('Expand', '', [`${name}.value`, `${name}.shape`], [name], {}))
   } else {
     throw new Error(`a value of kind ${source.kind} reached the file without a node`)
   }
@@ -119,12 +119,7 @@ function filled(type: Value['type'], length: number, value: number): ArrayBuffer
   }
 }
 
-function nodeProto(node: Node, nameOf: (value: Value) => string): Uint8Array {
-  const { operator, domain, inputs, outputs, attributes } = node
-  return rawNode(operator, domain, inputs.map(nameOf), outputs.map(nameOf), attributes)
-}
-
-function rawNode(
+function nodeProto(
   operator: string,
   domain: string,
   inputs: readonly string[],

@@ -1,5 +1,6 @@
 // The programs needed for training, traced from the model's code with fixed shapes.
 
+import { mapValues } from '../../../base/records.js'
 import type { Layout } from '../../../protocol/vectors/layout.js'
 import type { InnerTensors } from '../../model/adamw.js'
 import { textOf } from '../../model/architecture.js'
@@ -56,6 +57,8 @@ export function traceFlatGradient(model: Model, rows: number): Promise<Graph> {
   )
 }
 
+const stateOf = ({ size }: Layout) => ({ theta: float(size), m: float(size), v: float(size) })
+
 const scalarsOf = ({ split }: InnerOptions): Record<string, TensorSpec> => ({
   learningRate: scalar,
   correction1: scalar,
@@ -65,15 +68,8 @@ const scalarsOf = ({ split }: InnerOptions): Record<string, TensorSpec> => ({
 
 /** One update of flat tensors, given a gradient and its norm. */
 export function traceUpdate(model: Model, options: InnerOptions): Promise<Graph> {
-  const { size } = model.layout
-  const inputs = {
-    theta: float(size),
-    m: float(size),
-    v: float(size),
-    gradient: float(size),
-    norm: scalar,
-    ...scalarsOf(options),
-  }
+  const { layout } = model
+  const inputs = { ...stateOf(layout), gradient: float(layout.size), norm: scalar, ...scalarsOf(options) }
   return trace(inputs, (tensors) => {
     const state = tensors as unknown as StepInputs
     return nextState(
@@ -122,26 +118,16 @@ export function traceSquares(size: number): Promise<Graph> {
 
 /** Moves theta towards an anchor: theta - strength (theta - anchor), all [size]. */
 export function tracePull(size: number): Promise<Graph> {
-  return trace(
-    { theta: float(size), anchor: float(size), strength: scalar },
-    ({ theta, anchor, strength }) => {
-      return { nextTheta: tf.sub(theta, tf.mul(tf.sub(theta, anchor), strength)) }
-    },
-  )
+  const inputs = { theta: float(size), anchor: float(size), strength: scalar }
+  return trace(inputs, ({ theta, anchor, strength }) => ({
+    nextTheta: tf.sub(theta, tf.mul(tf.sub(theta, anchor), strength)),
+  }))
 }
 
 /** The whole step on flat tensors: forward, backward, clip and update. */
 export function traceStep(model: Model, rows: number, options: InnerOptions): Promise<Graph> {
-  const { layout } = model
-  const inputs = {
-    theta: float(layout.size),
-    m: float(layout.size),
-    v: float(layout.size),
-    tokens: tokensOf(model, rows),
-    ...scalarsOf(options),
-  }
   return trace(
-    inputs,
+    { ...stateOf(model.layout), tokens: tokensOf(model, rows), ...scalarsOf(options) },
     (tensors) => {
       const outputs = trainingStep(tensors as unknown as StepInputs, model, options)
       return { ...nextState(outputs), loss: outputs.loss, norm: outputs.norm }
@@ -165,10 +151,9 @@ export const keptName = (memory: string): string => `kept ${memory}`
  */
 export function traceReading(model: Model, rows: number): Promise<Graph> {
   const text = textOf(model)
-  const memories = Object.entries(text.memory)
   const inputs: Record<string, TensorSpec> = {
     ...leavesOf(model),
-    ...Object.fromEntries(memories.map(([name, shape]) => [name, float(...shape)])),
+    ...mapValues(text.memory, (shape) => float(...shape)),
     tokens: integers(rows),
     places: integers(rows),
     last: integers(1),
@@ -194,7 +179,7 @@ export function traceBatchReading(
 ): Promise<Graph> {
   const inputs: Record<string, TensorSpec> = {
     ...(base === undefined && leavesOf(model)),
-    ...Object.fromEntries(Object.entries(memory).map(([name, shape]) => [name, float(...shape)])),
+    ...mapValues(memory, (shape) => float(...shape)),
     tokens: integers(rows),
     places: integers(rows),
     distances: float(rows, columns),

@@ -26,14 +26,9 @@ export function textReader(
     ['logits', ...shapes.map(([name]) => keptName(name))].map((name) => [name, null]),
   )
   const known = new Map<number, ReturnType<Prepare>>()
-  const prepared = (rows: number) => {
-    const ready = known.get(rows) ?? prepare(rows)
-    known.set(rows, ready)
-    return ready
-  }
   const integers = (values: Int32Array) => new runtime.Tensor('int32', values, [values.length])
   const read = async ({ tokens, places, last, memory }: PieceNumbers) => {
-    const { program, leaves } = await prepared(tokens.length)
+    const { program, leaves } = await known.getOrInsertComputed(tokens.length, prepare)
     const kept = shapes.map(([name, shape]) => [name, new runtime.Tensor('float32', memory[name], shape)])
     const piece = { tokens: integers(tokens), places: integers(places), last: integers(last) }
     const outputs = await program.run({ ...leaves, ...Object.fromEntries(kept), ...piece }, fetches)

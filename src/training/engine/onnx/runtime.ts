@@ -123,7 +123,7 @@ export function sessionOptions(graph: Graph, options: CompileOptions): Inference
   const { provider, device, threads, onDevice } = options
   const stored = storedIn(graph)
   return {
-    executionProviders: [executionProvider(provider, device)],
+    executionProviders: [provider === 'cuda' ? { name: provider, deviceId: device } : { name: provider }],
     intraOpNumThreads: threads,
     interOpNumThreads: 1,
     // These optimisations are meant for inference. They do not
@@ -149,10 +149,6 @@ export function sessionOptions(graph: Graph, options: CompileOptions): Inference
       preferredOutputLocation: Object.fromEntries(onDevice.map((name) => [name, 'gpu-buffer' as const])),
     }),
   }
-}
-
-function executionProvider(provider: Provider, deviceId: number): InferenceSession.ExecutionProviderConfig {
-  return provider === 'cuda' ? { name: provider, deviceId } : { name: provider }
 }
 
 /** A tensor for an input or output of the graph; it uses the memory of `data` if given. */

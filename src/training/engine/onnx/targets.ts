@@ -1,7 +1,7 @@
 // What the programs of each provider are made for. Engines and memory plans both take their graphs from here.
 import { widenHalf } from '../../../protocol/vectors/half.js'
 import type { Model } from '../../model/model.js'
-import { onnxType } from '../trace/elementwise.js'
+import { cast } from '../trace/elementwise.js'
 import { type Graph, GraphBuilder } from '../trace/graph.js'
 import { Recording } from '../trace/recording.js'
 import { lowerForCuda, lowerForWebgpu, lowerPlainly } from './lower-gpu.js'
@@ -28,7 +28,7 @@ export const modelFor = (provider: Provider, model: Model): Model =>
 export async function widensHalves(): Promise<boolean> {
   const [halves, builder] = [everyHalf(), new GraphBuilder()]
   const x = builder.constant(halves, { type: 'float16', shape: [halves.length] })
-  const value = new Recording(builder).one('Cast', [x], x.shape, { to: onnxType.float32 }, 'float32')
+  const value = cast(new Recording(builder), x, 'float32')
   const graph = builder.finish([], [{ name: 'wide', value }])
   let program: Program | undefined
   try {

@@ -7,7 +7,6 @@ import type { Model } from '../../model/model.js'
 import { LONGEST_KEPT, QUERY_BLOCKS } from '../../model/operations/attention.js'
 import { LONGEST_KEPT_SPARSE, sparseBlocks } from '../../model/operations/sparse-attention.js'
 import { frozenBlocks } from '../../model/operations/tied-cross-entropy.js'
-import type { Graph } from '../trace/graph.js'
 import { productsOf, type Recorded, resizable } from '../trace/resizable.js'
 import { rewrite } from '../trace/rewrite.js'
 import { scatterByProduct } from '../trace/scatter.js'
@@ -34,17 +33,7 @@ const withHeadRows = ([slots, targets, replayed]: readonly number[]) => [
   targets + replayed,
 ]
 
-export interface TrimmedGradient {
-  readonly graph: Graph
-  /** The graph's input `SIZES` for a batch. */
-  sizesFor(tokens: Int32Array): Int32Array
-}
-
-export async function traceTrimmedGradient(
-  model: Model,
-  size: RowSize,
-  rows: number,
-): Promise<TrimmedGradient> {
+export async function traceTrimmedGradient(model: Model, size: RowSize, rows: number) {
   const { int8, decoder } = model
   const hasChunks = int8 || (decoder?.kind === 'llama' && familyOf(decoder.config).hasChunks)
   const blocks = {
@@ -65,7 +54,8 @@ export async function traceTrimmedGradient(
   }
   return {
     graph: resizable(await record(0), await record(1)),
-    sizesFor: (tokens) => {
+    /** The graph's input `SIZES` for a batch. */
+    sizesFor: (tokens: Int32Array) => {
       const used = maxRowUse(tokens, size)
       return productsOf(withHeadRows(kinds.map((kind) => Math.max(1, Math.ceil(used[kind] / blocks[kind])))))
     },

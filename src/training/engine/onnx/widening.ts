@@ -1,7 +1,7 @@
 // Widens the tensors of a base on GPUs whose provider cannot read their types.
 import { widenHalf } from '../../../protocol/vectors/half.js'
 import { BLOCK } from '../../model/adapters/base-layout.js'
-import { onnxType } from '../trace/elementwise.js'
+import { cast } from '../trace/elementwise.js'
 import { bytesOf, type ElementType, producer, sizeOf, type Value } from '../trace/graph.js'
 import type { Recording } from '../trace/recording.js'
 import type { Rule } from '../trace/rewrite.js'
@@ -15,7 +15,7 @@ export const blocksByCast =
     if (source.kind !== 'stored') return null
     const shape = [sizeOf(scales.shape), BLOCK]
     const blocks = record.graph.stored(source.path, source.offset, { type, shape })
-    const wide = record.one('Cast', [blocks], shape, { to: onnxType.float32 }, 'float32')
+    const wide = cast(record, blocks, 'float32')
     return [record.reshape(record.binary('Mul', wide, record.reshape(scales, [shape[0], 1])), levels.shape)]
   }
 
@@ -33,15 +33,10 @@ export function castByTable(type: 'float16' | 'int8' | 'int4'): Rule {
     const unsigned = (...values: number[]) =>
       record.graph.constant(Uint32Array.from(values), { type: 'uint32', shape: [values.length] })
     // The first product overflows, which drops the upper half.
-    const halves = record.binary(
-      'Div',
-      record.binary('Mul', words, unsigned(PATTERNS, 1)),
-      unsigned(PATTERNS),
-    )
-    const indices = record.one('Cast', [halves], halves.shape, { to: onnxType.int32 }, 'int32')
-    return [
-      record.reshape(record.one('Gather', [table, indices], [...halves.shape, table.shape[1]]), x.shape),
-    ]
+    const shifted = record.binary('Mul', words, unsigned(PATTERNS, 1))
+    const indices = cast(record, record.binary('Div', shifted, unsigned(PATTERNS)), 'int32')
+    const values = record.one('Gather', [table, indices], [...indices.shape, table.shape[1]])
+    return [record.reshape(values, x.shape)]
   }
 }
 

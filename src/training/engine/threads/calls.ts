@@ -26,6 +26,8 @@ export interface ThreadSetup {
   readonly blockTokens?: number
   /** In shared memory: the id of the round to abort, or CLOSING, and that of the round to cut short. Ids start at 1. */
   readonly aborted: Int32Array
+  /** In shared memory: becomes 1 when the thread ends, for a main thread that can no longer receive events. */
+  readonly ended: Int32Array
 }
 
 /** Stops every call. The thread ends as soon as it is not in native code. */
@@ -67,7 +69,7 @@ export interface TrainingService extends Pick<LocalTrainer, 'initial' | 'calibra
   job(name: string, args: unknown): unknown
   evaluate(theta: Passed, batches: number): Promise<Evaluation>
   predict(theta: Passed, texts: readonly TokenArray[]): Promise<number[][]>
-  generate(order: GenerationRequest & { readonly theta: Passed }): Promise<number[]>
+  generate(theta: Passed, order: GenerationRequest): Promise<number[]>
   generateAll(theta: Passed, request: BatchRequest): Promise<void>
 }
 

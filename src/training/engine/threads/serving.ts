@@ -40,9 +40,14 @@ const TRAINING_NICENESS = 10
 /** The KV cache of batched generation. Every pass reads all of it, so a larger one would gain little. */
 const MAX_CACHE_BYTES = 2 ** 30
 
-const { setup, aborted, blockTokens } = workerData as ThreadSetup
+const { setup, aborted, ended, blockTokens } = workerData as ThreadSetup
 const isClosing = (): boolean => Atomics.load(aborted, 0) === CLOSING
 const requests = new StepRequests((notice) => post({ notice }), isClosing)
+
+process.on('exit', () => {
+  Atomics.store(ended, 0, 1)
+  Atomics.notify(ended, 0)
+})
 
 /** Opens an engine; a parameter so that tests can use engines that fail. */
 type OpenEngine = (choice: EngineChoice, work: Work) => Promise<Engine>
@@ -56,28 +61,14 @@ const report = (progress: TrainingProgress[keyof TrainingProgress]): void => pos
 
 async function openService(openEngine: OpenEngine): Promise<TrainingService> {
   lowerPriority()
-  const { engine: name, device, devices, folder, interfaces, threads, inner: options, microBatch } = setup
-  const { maxMemory, beside, onlyReads, hasJoined, localPeers, int8, limitsOnlyCpu } = setup
+  const { engine: name, device, devices, folder, interfaces, threads, inner: options } = setup
   await loadCustomModel(setup.model)
   const model = trainedModel(setup)
-  const work = {
-    model,
-    options,
-    batch: options.batch,
-    microBatch,
-    limitsOnlyCpu,
-    maxMemory,
-    beside,
-    onlyReads,
-    hasJoined,
-    localPeers,
-    int8,
-  }
+  const work = { ...setup, model, options, batch: options.batch }
   const engine = await openEngine({ engine: name, device, devices, folder, interfaces, threads }, work)
   if (setup.model.module !== undefined) await refuseLookahead(engine, model, setup.model.module)
-  const replace = (failed: Engine) => {
-    return openEngine({ engine: replacementOf(failed.name), device: null, threads }, work)
-  }
+  const replace = (failed: Engine) =>
+    openEngine({ engine: replacementOf(failed.name), device: null, threads }, work)
   const inUse = new EngineInUse(engine, replace, (warning, now) => {
     post({ notice: { warning, info: infoOf(now, model) } satisfies Replacement })
   })
@@ -121,7 +112,7 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
     slice: async (name, from, to) => (await sliceOf(kept(name), from, to)).slice(),
     evaluate: (theta, batches) => trainer.evaluate(opened(theta), batches, report),
     predict: (theta, texts) => trainer.predict(opened(theta), texts),
-    generate: ({ theta, ...order }) => trainer.generate({ ...order, theta: opened(theta) }, report),
+    generate: (theta, order) => trainer.generate({ ...order, theta: opened(theta) }, report),
     generateAll: (theta, request) =>
       trainer.generateAll(opened(theta), request, report, Math.min(MAX_CACHE_BYTES, spareMemory() / 3)),
   }

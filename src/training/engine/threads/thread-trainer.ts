@@ -40,6 +40,16 @@ import { answerTo, type StepAnswer, type StepRequest } from './requests.js'
 /** The thread's program. */
 const program = new URL('./thread.js', import.meta.url)
 
+/** How long an exiting process waits for a training thread to finish its step. */
+const EXIT_WAIT_MS = 60_000
+
+const running = new Set<ThreadTrainer>()
+
+// `process.exit` and uncaught errors terminate all threads, and ONNX Runtime aborts the process if that happens during a pass.
+process.on('exit', () => {
+  for (const trainer of running) trainer.closeAndBlock()
+})
+
 /**
  * Starts a training thread.
  * @param warn called if the engine fails and is replaced
@@ -67,6 +77,7 @@ class ThreadTrainer implements ModelTrainer {
   readonly opened: Promise<void>
   readonly #thread: ServiceThread<TrainingService, TrainingProgress>
   readonly #aborted = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT))
+  readonly #ended = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
   /** The parameters at the start of the current round, which its result then overwrites. */
   readonly #theta = new SharedMemory()
   #rounds = 0
@@ -83,6 +94,7 @@ class ThreadTrainer implements ModelTrainer {
       setup: { ...setup, tokens },
       blockTokens: stream?.blockTokens,
       aborted: this.#aborted,
+      ended: this.#ended,
     }
     const onNotice = async (notice: Replacement | StepRequest) => {
       if ('id' in notice) {
@@ -98,6 +110,8 @@ class ThreadTrainer implements ModelTrainer {
       warn(notice.warning)
     }
     this.#thread = new ServiceThread(entry, { workerData, died, deserialize, onNotice, isNative: true })
+    running.add(this)
+    void this.#thread.exited.then(() => running.delete(this))
     this.opened = this.#thread.call('info', []).then((info) => {
       this.info = info
     })
@@ -190,29 +204,15 @@ class ThreadTrainer implements ModelTrainer {
   }
 
   evaluate(theta: Vector, batches: number, onShare?: (done: number) => void): Promise<Evaluation> {
-    return whileKept(theta, () =>
-      this.#thread.callInTurn(
-        'evaluate',
-        async (transfer) => [await passed(theta, transfer), batches],
-        onShare,
-      ),
-    )
+    return this.#infer('evaluate', theta, batches, onShare)
   }
 
   predict(theta: Vector, texts: readonly TokenArray[]): Promise<number[][]> {
-    return whileKept(theta, () =>
-      this.#thread.callInTurn('predict', async (transfer) => [await passed(theta, transfer), texts]),
-    )
+    return this.#infer('predict', theta, texts)
   }
 
   generate(theta: Vector, order: GenerationRequest, onToken?: (token: number) => void): Promise<number[]> {
-    return whileKept(theta, () =>
-      this.#thread.callInTurn(
-        'generate',
-        async (transfer) => [{ ...order, theta: await passed(theta, transfer) }],
-        onToken,
-      ),
-    )
+    return this.#infer('generate', theta, order, onToken)
   }
 
   generateAll(
@@ -220,19 +220,30 @@ class ThreadTrainer implements ModelTrainer {
     request: BatchRequest,
     onProgress: (progress: BatchProgress) => void,
   ): Promise<void> {
-    return whileKept(theta, () =>
-      this.#thread.callInTurn(
-        'generateAll',
-        async (transfer) => [await passed(theta, transfer), request],
-        onProgress,
-      ),
-    )
+    return this.#infer('generateAll', theta, request, onProgress)
   }
 
   /** Ends the thread after the current step. */
   close(): Promise<void> {
     this.#stop(CLOSING)
     return this.#thread.close(new RoundAborted('the trainer was closed'))
+  }
+
+  /** Like `close`, for a process that is exiting and cannot await anything. */
+  closeAndBlock(): void {
+    void this.close()
+    Atomics.wait(this.#ended, 0, 0, EXIT_WAIT_MS)
+  }
+
+  /** Calls a method that reads theta, and keeps theta until it has answered. */
+  #infer<Name extends 'evaluate' | 'predict' | 'generate' | 'generateAll'>(
+    name: Name,
+    theta: Vector,
+    given: Parameters<TrainingService[Name]>[1],
+    onProgress?: (progress: TrainingProgress[Name & keyof TrainingProgress]) => void,
+  ) {
+    const prepare = async (transfer: ArrayBuffer[]) => [await passed(theta, transfer), given] as never
+    return whileKept(theta, () => this.#thread.callInTurn(name, prepare, onProgress))
   }
 
   #innerOf({ m, v, updates }: InnerOf<Returned>): InnerState<Vector> {

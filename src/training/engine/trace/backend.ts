@@ -1,8 +1,10 @@
 // A TensorFlow.js backend with symbolic tensors. It computes nothing, but records the operations.
 import { tf } from '../../model/tensorflow.js'
-import { type ElementArray, type ElementType, GraphBuilder, TraceError, type Value } from './graph.js'
+import { type ElementType, GraphBuilder, TraceError, type Value } from './graph.js'
 
 export const TRACE_BACKEND = 'trace'
+
+const arrayTypes = { float32: Float32Array, int32: Int32Array, bool: Uint8Array }
 
 export class TracingBackend extends tf.KernelBackend {
   #graph = new GraphBuilder()
@@ -39,10 +41,10 @@ export class TracingBackend extends tf.KernelBackend {
 
   /** Called by tf.tensor and similar functions, whose values become constants. */
   override write(values: tf.BackendValues, shape: number[], dtype: tf.DataType): tf.DataId {
-    const data = constantData(values, dtype)
     const spec = { type: elementTypeOf(dtype), shape }
-    const first = data.length > 0 ? Number(data[0]) : 0
-    const uniform = dtype === 'float32' && data.every((element: number | bigint) => element === first)
+    const data = new arrayTypes[spec.type](values as ArrayLike<number>)
+    const first = data[0] ?? 0
+    const uniform = dtype === 'float32' && data.every((element) => element === first)
     const value = uniform ? this.graph.uniform(first, spec) : this.graph.constant(data, spec)
     return this.tensorOf(value).dataId
   }
@@ -85,7 +87,7 @@ export class TracingBackend extends tf.KernelBackend {
   }
 }
 
-export function elementTypeOf(dtype: tf.DataType): ElementType {
+export function elementTypeOf(dtype: tf.DataType): keyof typeof arrayTypes {
   if (dtype === 'float32' || dtype === 'int32' || dtype === 'bool') return dtype
   throw new TraceError(`tensors of type ${dtype} cannot be compiled`)
 }
@@ -93,16 +95,4 @@ export function elementTypeOf(dtype: tf.DataType): ElementType {
 function dtypeOf(type: ElementType): tf.DataType {
   if (type === 'float32' || type === 'int32' || type === 'bool') return type
   throw new TraceError(`${type} stays inside a kernel`)
-}
-
-function constantData(values: tf.BackendValues, dtype: tf.DataType): ElementArray {
-  const numbers = values as ArrayLike<number>
-  switch (elementTypeOf(dtype)) {
-    case 'float32':
-      return Float32Array.from(numbers)
-    case 'int32':
-      return Int32Array.from(numbers)
-    default:
-      return Uint8Array.from(numbers)
-  }
 }

@@ -1,6 +1,7 @@
 // Convolutions. Channels are the last axis in TensorFlow.js,
 // but the second in ONNX, after the images or filters.
 import { tf } from '../../model/tensorflow.js'
+import { moved } from './arrays.js'
 import type { Value } from './graph.js'
 import { type KernelRecorder, refuse } from './kernel.js'
 import type { Recording } from './recording.js'
@@ -26,9 +27,8 @@ function convolution(
   x: Value,
   filters: Value,
   O: number,
-  attrs: tf.NamedAttrMap,
+  { strides, pad, dataFormat = 'NHWC', dilations, dimRoundingMode }: tf.Conv2DAttrs,
 ): Value {
-  const { strides, pad, dataFormat = 'NHWC', dilations, dimRoundingMode } = attrs as unknown as tf.Conv2DAttrs
   if (dataFormat !== 'NHWC') refuse(kernel, `the format ${dataFormat} is not supported`)
   const [, inner, ...extent] = filters.shape
   const { padInfo, outShape, ...info } = tf.backend_util.computeConv2DInfo(
@@ -50,15 +50,4 @@ function convolution(
   }
   const inputs = [moved(record, x, [0, 3, 1, 2]), filters]
   return moved(record, record.one('Conv', inputs, [B, O, H, W], attributes), [0, 2, 3, 1])
-}
-
-/** Transposes a value. If it is itself the result of a transpose, both are combined. */
-function moved(record: Recording, x: Value, perm: readonly number[]): Value {
-  const { source } = x
-  const isMoved = source.kind === 'node' && source.node.operator === 'Transpose'
-  const before = isMoved ? (source.node.attributes.perm as readonly number[]) : null
-  const [from, order] =
-    isMoved && before ? [source.node.inputs[0], perm.map((axis) => before[axis])] : [x, perm]
-  const shape = perm.map((axis) => x.shape[axis])
-  return record.one('Transpose', [from], shape, { perm: order })
 }

@@ -6,10 +6,9 @@ import { type Inputs, type KernelRecorder, refuse } from './kernel.js'
 import type { Recording } from './recording.js'
 import { broadcastShape } from './shapes.js'
 
-const unary =
-  (operator: string): KernelRecorder =>
-  (record, { x }) =>
-    record.unary(operator, x)
+/** Kernels with one input, whose operators in ONNX have the same names. */
+const unary = (...names: string[]): Record<string, KernelRecorder> =>
+  Object.fromEntries(names.map((name) => [name, (record, { x }) => record.unary(name, x)]))
 
 const binary =
   (operator: string, type?: ElementType): KernelRecorder =>
@@ -34,7 +33,7 @@ export const elementwise: Readonly<Record<string, KernelRecorder>> = {
   Maximum: binary('Max'),
   Minimum: binary('Min'),
   Pow: binary('Pow'),
-  AddN: addAll,
+  AddN: (record, inputs) => Object.values(inputs).reduce((sum, value) => record.binary('Add', sum, value)),
   Mod: (record, { a, b }) => {
     if (a.type !== 'float32') return record.binary('Mod', a, b)
     const times = record.unary('Floor', record.binary('Div', a, b))
@@ -46,41 +45,18 @@ export const elementwise: Readonly<Record<string, KernelRecorder>> = {
     if (a.type !== 'float32') {
       return record.binary('Div', record.binary('Sub', a, record.binary('Mod', a, b)), b)
     }
-    const quotient = record.unary('Floor', record.binary('Div', a, b))
-    return record.one('Cast', [quotient], quotient.shape, { to: onnxType.int32 }, 'int32')
+    return cast(record, record.unary('Floor', record.binary('Div', a, b)), 'int32')
   },
 
-  Abs: unary('Abs'),
-  Acos: unary('Acos'),
-  Acosh: unary('Acosh'),
-  Asin: unary('Asin'),
-  Asinh: unary('Asinh'),
-  Atan: unary('Atan'),
-  Atanh: unary('Atanh'),
-  Ceil: unary('Ceil'),
-  Cos: unary('Cos'),
-  Cosh: unary('Cosh'),
-  Elu: unary('Elu'),
-  Erf: unary('Erf'),
-  Exp: unary('Exp'),
-  Floor: unary('Floor'),
-  LeakyRelu: (record, { x }, attrs) => {
-    const { alpha } = attrs as unknown as tf.LeakyReluAttrs
-    return record.unary('LeakyRelu', x, { alpha: { float: alpha } })
-  },
-  Log: unary('Log'),
-  Neg: unary('Neg'),
-  Reciprocal: unary('Reciprocal'),
-  Relu: unary('Relu'),
-  Round: unary('Round'),
+  ...unary('Abs', 'Neg', 'Ceil', 'Floor', 'Round'),
+  ...unary('Reciprocal', 'Sqrt', 'Exp', 'Log', 'Erf'),
+  ...unary('Sin', 'Cos', 'Tan', 'Asin', 'Acos', 'Atan'),
+  ...unary('Sinh', 'Cosh', 'Tanh', 'Asinh', 'Acosh', 'Atanh'),
+  ...unary('Relu', 'Elu', 'Sigmoid'),
+  LeakyRelu: (record, { x }, { alpha }: tf.LeakyReluAttrs) =>
+    record.unary('LeakyRelu', x, { alpha: { float: alpha } }),
   Rsqrt: (record, { x }) => record.unary('Reciprocal', record.unary('Sqrt', x)),
-  Sigmoid: unary('Sigmoid'),
-  Sin: unary('Sin'),
-  Sinh: unary('Sinh'),
-  Sqrt: unary('Sqrt'),
   Square: (record, { x }) => record.binary('Mul', x, x),
-  Tan: unary('Tan'),
-  Tanh: unary('Tanh'),
 
   Equal: binary('Equal', 'bool'),
   Greater: binary('Greater', 'bool'),
@@ -88,25 +64,19 @@ export const elementwise: Readonly<Record<string, KernelRecorder>> = {
   Less: binary('Less', 'bool'),
   LessEqual: binary('LessOrEqual', 'bool'),
   LogicalAnd: binary('And', 'bool'),
-  LogicalNot: unary('Not'),
+  LogicalNot: (record, { x }) => record.unary('Not', x),
   LogicalOr: binary('Or', 'bool'),
   // x - x is 0 for finite x and NaN otherwise, on every provider.
   IsFinite: (record, { x }) => record.binary('Equal', record.binary('Sub', x, x), record.scalar(0), 'bool'),
   Select: select,
 
-  Cast: (record, { x }, attrs) => {
-    const type = elementTypeOf((attrs as unknown as tf.CastAttrs).dtype)
-    return type === x.type ? x : record.one('Cast', [x], x.shape, { to: onnxType[type] }, type)
-  },
+  Cast: (record, { x }, { dtype }: tf.CastAttrs) => cast(record, x, elementTypeOf(dtype)),
   Identity: (_record, { x }) => x,
   OnesLike: (record, { x }) => record.graph.uniform(1, x),
   ZerosLike: (record, { x }) => record.graph.uniform(0, x),
-  Fill: (record, _inputs, attrs) => {
-    const { shape, value, dtype } = attrs as unknown as tf.FillAttrs
-    return record.graph.uniform(Number(value), { type: elementTypeOf(dtype ?? 'float32'), shape })
-  },
-  Range: (record, _inputs, attrs) => {
-    const { start, stop, step: given, dtype } = attrs as unknown as tf.RangeAttrs
+  Fill: (record, _inputs, { shape, value, dtype }: tf.FillAttrs) =>
+    record.graph.uniform(Number(value), { type: elementTypeOf(dtype ?? 'float32'), shape }),
+  Range: (record, _inputs, { start, stop, step: given, dtype }: tf.RangeAttrs) => {
     // With the default step, TensorFlow.js counts down if necessary.
     const step = stop < start && given === 1 ? -1 : given
     const numbers = Array.from(
@@ -116,8 +86,7 @@ export const elementwise: Readonly<Record<string, KernelRecorder>> = {
     const data = dtype === 'int32' ? Int32Array.from(numbers) : Float32Array.from(numbers)
     return record.graph.constant(data, { type: elementTypeOf(dtype), shape: [data.length] })
   },
-  LinSpace: (record, _inputs, attrs) => {
-    const { start, stop, num } = attrs as unknown as tf.LinSpaceAttrs
+  LinSpace: (record, _inputs, { start, stop, num }: tf.LinSpaceAttrs) => {
     const step = num > 1 ? (stop - start) / (num - 1) : 0
     const data = Float32Array.from({ length: num }, (_, i) => start + i * step)
     return record.graph.constant(data, { type: 'float32', shape: [num] })
@@ -137,12 +106,12 @@ export const onnxType: Readonly<Record<ElementType, number>> = {
   int4: 22,
 }
 
+/** Returns x itself if it already has this type. */
+export const cast = (record: Recording, x: Value, type: ElementType): Value =>
+  type === x.type ? x : record.one('Cast', [x], x.shape, { to: onnxType[type] }, type)
+
 function isUniform(value: Value, element: number): boolean {
   return value.source.kind === 'uniform' && value.source.value === element
-}
-
-function addAll(record: Recording, inputs: Inputs): Value {
-  return Object.values(inputs).reduce((sum, value) => record.binary('Add', sum, value))
 }
 
 function select(record: Recording, { condition, t, e }: Inputs): Value {

@@ -8,8 +8,8 @@ export const fused: Readonly<Record<string, KernelRecorder>> = {
    * Maps x [N, D], gain [D], offset [D] to the normalised
    * rows, their means [N, 1] and inverse deviations [N, 1].
    */
-  LayerNormalization: (record, { x, gain, offset }, attrs) => {
-    const epsilon = { float: Number(attrs.epsilon) }
+  LayerNormalization: (record, { x, gain, offset }, attrs: { epsilon: number }) => {
+    const epsilon = { float: attrs.epsilon }
     const perRow = { type: x.type, shape: [...x.shape.slice(0, -1), 1] }
     const inputs = [x, gain, offset].map((value) => record.full(value))
     return record.graph.node('LayerNormalization', inputs, { axis: -1, epsilon }, [x, perRow, perRow])
@@ -29,8 +29,8 @@ export const fused: Readonly<Record<string, KernelRecorder>> = {
 /** These have no plain implementation, and only graphs for the CPU may use them. */
 export const cpuKernels: Readonly<Record<string, KernelRecorder>> = {
   /** Maps x [N, D] and gain [D] to the normalised rows, and the inverses of their root mean squares [N, 1]. */
-  RmsNormalization: (record, { x, gain }, attrs) => {
-    const attributes = { axis: -1, epsilon: { float: Number(attrs.epsilon) } }
+  RmsNormalization: (record, { x, gain }, { epsilon }: { epsilon: number }) => {
+    const attributes = { axis: -1, epsilon: { float: epsilon } }
     const perRow = { type: x.type, shape: x.shape.with(-1, 1) }
     return record.graph.node('SimplifiedLayerNormalization', [record.full(x), gain], attributes, [x, perRow])
   },
@@ -38,8 +38,8 @@ export const cpuKernels: Readonly<Record<string, KernelRecorder>> = {
   Silu: (record, { x }) =>
     record.one('QuickGelu', [x], x.shape, { alpha: { float: 1 } }, x.type, 'com.microsoft'),
   /** The slices along an axis for which `keep` is true. The recorded shape is an upper bound. */
-  Compress: (record, { x, keep }, { axis }) =>
-    record.one('Compress', [x, keep], x.shape, { axis: Number(axis) }),
+  Compress: (record, { x, keep }, { axis }: { axis: number }) =>
+    record.one('Compress', [x, keep], x.shape, { axis }),
   /** Adds rows to a table. No index may occur twice, or threads would lose updates. */
   AddToDistinctRows: (record, { table, indices, rows }) =>
     record.one('ScatterND', [table, asInt64(record, indices), rows], table.shape, { reduction: 'add' }),

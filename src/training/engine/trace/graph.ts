@@ -155,20 +155,21 @@ export class GraphBuilder {
     return node.outputs
   }
 
+  /** Records an operator once more, by default with the same inputs. */
+  copy(node: Node, inputs = node.inputs): readonly Value[] {
+    return this.node(node.operator, inputs, node.attributes, node.outputs, node.domain)
+  }
+
   /** Returns the graph, with only the nodes that the outputs need. */
   finish(inputs: readonly NamedValue[], outputs: readonly NamedValue[]): Graph {
     const needed = new Set<Node>()
-    const visit = (value: Value): void => {
-      const { source } = value
+    const visit = ({ source }: Value): void => {
       if (source.kind === 'broadcast') visit(source.of)
-      if (source.kind !== 'node' || needed.has(source.node)) return
-      needed.add(source.node)
+      if (source.kind === 'node') needed.add(source.node)
     }
     for (const { value } of outputs) visit(value)
     // Nodes come after the nodes they depend on, so one backward pass finds all of them.
-    for (let i = this.#nodes.length - 1; i >= 0; i--) {
-      if (needed.has(this.#nodes[i])) this.#nodes[i].inputs.forEach(visit)
-    }
+    for (const node of this.#nodes.toReversed()) if (needed.has(node)) node.inputs.forEach(visit)
     return { inputs, outputs, nodes: this.#nodes.filter((node) => needed.has(node)) }
   }
 

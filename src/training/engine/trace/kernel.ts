@@ -7,11 +7,8 @@ import { Recording } from './recording.js'
 
 /** Inputs by name, or by position for kernels with a list of inputs. */
 export type Inputs = Readonly<Record<string, Value>>
-export type KernelRecorder = (
-  record: Recording,
-  inputs: Inputs,
-  attrs: tf.NamedAttrMap,
-) => Value | readonly Value[]
+/** Each kernel declares the type of its own attributes. */
+export type KernelRecorder = (record: Recording, inputs: Inputs, attrs: never) => Value | readonly Value[]
 
 /** Registers kernels of the tracing backend. */
 export function register(kernels: Readonly<Record<string, KernelRecorder>>): void {
@@ -21,12 +18,9 @@ export function register(kernels: Readonly<Record<string, KernelRecorder>>): voi
       const tracing = backend as TracingBackend
       // Optional inputs may be given as undefined.
       const given = Object.entries(inputs).filter(([, tensor]) => tensor != null)
-      const values = given.map(([name, tensor]) => {
-        const value = tracing.recorded(tensor as tf.TensorInfo)
-        return [name, value] as const
-      })
+      const values = given.map(([name, tensor]) => [name, tracing.recorded(tensor as tf.TensorInfo)])
       const recording = new Recording(tracing.graph)
-      const result = recordKernel(recording, Object.fromEntries(values), attrs ?? {})
+      const result = recordKernel(recording, Object.fromEntries(values), (attrs ?? {}) as never)
       return Array.isArray(result)
         ? result.map((value) => tracing.tensorOf(value))
         : tracing.tensorOf(result as Value)
@@ -51,8 +45,8 @@ export function refuseOthers(): void {
 }
 
 /** Axes as non-negative numbers. */
-export function axesOf(axis: unknown, x: Value): number[] {
-  return tf.util.parseAxisParam(axis as number | number[], [...x.shape])
+export function axesOf(axis: number | number[], x: Value): number[] {
+  return tf.util.parseAxisParam(axis, [...x.shape])
 }
 
 export function refuse(kernel: string, why: string): never {

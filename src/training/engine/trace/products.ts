@@ -1,38 +1,21 @@
 // Kernels that reduce: sums, means, extremes, softmax, matrix products.
 import type { tf } from '../../model/tensorflow.js'
-import { onnxType } from './elementwise.js'
+import { cast } from './elementwise.js'
 import { TraceError, type Value } from './graph.js'
-import { axesOf, type KernelRecorder } from './kernel.js'
+import { axesOf, type Inputs, type KernelRecorder } from './kernel.js'
 import type { Recording } from './recording.js'
 import { broadcastShape, reducedShape } from './shapes.js'
 
 export const products: Readonly<Record<string, KernelRecorder>> = {
-  Sum: (record, { x }, attrs) => {
-    const { axis, keepDims } = attrs as unknown as tf.SumAttrs
-    return reduce(record, 'ReduceSum', x, axesOf(axis, x), keepDims)
-  },
-  Mean: (record, { x }, attrs) => {
-    const { axis, keepDims } = attrs as unknown as tf.MeanAttrs
-    const terms =
-      x.type === 'float32' ? x : record.one('Cast', [x], x.shape, { to: onnxType.float32 }, 'float32')
-    return reduce(record, 'ReduceMean', terms, axesOf(axis, x), keepDims)
-  },
-  Max: (record, { x }, attrs) => {
-    const { reductionIndices, keepDims } = attrs as unknown as tf.MaxAttrs
-    return reduce(record, 'ReduceMax', x, axesOf(reductionIndices, x), keepDims)
-  },
-  Min: (record, { x }, attrs) => {
-    const { axis, keepDims } = attrs as unknown as tf.MinAttrs
-    return reduce(record, 'ReduceMin', x, axesOf(axis, x), keepDims)
-  },
-  Prod: (record, { x }, attrs) => {
-    const { axis, keepDims } = attrs as unknown as tf.ProdAttrs
-    return reduce(record, 'ReduceProd', x, axesOf(axis, x), keepDims)
-  },
+  Sum: (record, { x }, attrs) => reduce(record, 'ReduceSum', x, attrs),
+  Mean: (record, { x }, attrs) => reduce(record, 'ReduceMean', cast(record, x, 'float32'), attrs),
+  Max: (record, { x }, { reductionIndices: axis, keepDims }: tf.MaxAttrs) =>
+    reduce(record, 'ReduceMax', x, { axis, keepDims }),
+  Min: (record, { x }, attrs) => reduce(record, 'ReduceMin', x, attrs),
+  Prod: (record, { x }, attrs) => reduce(record, 'ReduceProd', x, attrs),
   ArgMax: place('ArgMax'),
   ArgMin: place('ArgMin'),
-  TopK: (record, { x }, attrs) => {
-    const { k, sorted } = attrs as unknown as tf.TopKAttrs
+  TopK: (record, { x }, { k, sorted }: tf.TopKAttrs) => {
     const shape = x.shape.with(-1, k)
     const [values, places] = record.graph.node(
       'TopK',
@@ -43,41 +26,29 @@ export const products: Readonly<Record<string, KernelRecorder>> = {
         { type: 'int64', shape },
       ],
     )
-    return [values, record.one('Cast', [places], shape, { to: onnxType.int32 }, 'int32')]
+    return [values, cast(record, places, 'int32')]
   },
-  Cumsum: (record, { x }, attrs) => {
-    const { axis, exclusive, reverse } = attrs as unknown as tf.CumsumAttrs
+  Cumsum: (record, { x }, { axis, exclusive, reverse }: tf.CumsumAttrs) => {
     const along = record.graph.constant(Int32Array.of(axesOf(axis, x)[0]), { type: 'int32', shape: [] })
     const attributes = { exclusive: exclusive ? 1 : 0, reverse: reverse ? 1 : 0 }
     return record.one('CumSum', [x, along], x.shape, attributes)
   },
-  Softmax: (record, { logits }, attrs) => {
-    const axis = axesOf((attrs as unknown as tf.SoftmaxAttrs).dim, logits)[0]
-    return record.one('Softmax', [logits], logits.shape, { axis })
-  },
-  BatchMatMul: (record, { a, b }, attrs) => {
-    const { transposeA, transposeB } = attrs as unknown as tf.BatchMatMulAttrs
-    return matMul(record, a, b, transposeA, transposeB)
-  },
+  Softmax: (record, { logits }, { dim }: tf.SoftmaxAttrs) =>
+    record.one('Softmax', [logits], logits.shape, { axis: axesOf(dim, logits)[0] }),
+  BatchMatMul: matMul,
 }
 
 /** Index of the largest or smallest element along an axis. */
 function place(operator: 'ArgMax' | 'ArgMin'): KernelRecorder {
-  return (record, { x }, attrs) => {
-    const axis = axesOf((attrs as unknown as tf.ArgMaxAttrs).axis, x)[0]
+  return (record, { x }, attrs: tf.ArgMaxAttrs) => {
+    const [axis] = axesOf(attrs.axis, x)
     const shape = reducedShape(x.shape, [axis], false)
-    const found = record.one(operator, [x], shape, { axis, keepdims: 0 }, 'int64')
-    return record.one('Cast', [found], shape, { to: onnxType.int32 }, 'int32')
+    return cast(record, record.one(operator, [x], shape, { axis, keepdims: 0 }, 'int64'), 'int32')
   }
 }
 
-function reduce(
-  record: Recording,
-  operator: string,
-  x: Value,
-  axes: readonly number[],
-  keepDims: boolean,
-): Value {
+function reduce(record: Recording, operator: string, x: Value, { axis, keepDims }: tf.SumAttrs): Value {
+  const axes = axesOf(axis, x)
   const shape = reducedShape(x.shape, axes, keepDims ?? false)
   if (axes.every((axis) => x.shape[axis] === 1)) return record.reshape(x, shape)
   const attributes = { keepdims: keepDims ? 1 : 0 }
@@ -85,7 +56,7 @@ function reduce(
 }
 
 /** Batched matrix product. The operator transposes matrices itself, so no explicit transposes are needed. */
-function matMul(record: Recording, a: Value, b: Value, transposeA: boolean, transposeB: boolean): Value {
+function matMul(record: Recording, { a, b }: Inputs, { transposeA, transposeB }: tf.BatchMatMulAttrs): Value {
   const rows = a.shape.at(transposeA ? -1 : -2)!
   const columns = b.shape.at(transposeB ? -2 : -1)!
   if (a.shape.at(transposeA ? -2 : -1) !== b.shape.at(transposeB ? -1 : -2)) {

@@ -7,7 +7,7 @@ import { type Rule, rewrite } from './rewrite.js'
 const BOUNDARY = 'Boundary'
 
 export const boundaries: Readonly<Record<string, KernelRecorder>> = {
-  Boundary: (record, { x }, { isBackward }) =>
+  Boundary: (record, { x }, { isBackward }: { isBackward: boolean }) =>
     record.one(BOUNDARY, [x], x.shape, { isBackward: Number(isBackward) }, x.type, 'trace'),
 }
 
@@ -29,15 +29,9 @@ function recomputing(): Rule {
   const blocks: Block[] = []
   let again: ((value: Value) => Value) | null = null
   return (node, { record }) => {
-    const { operator, inputs, attributes, outputs, domain } = node
+    const { operator, inputs, attributes } = node
     if (operator !== BOUNDARY) {
-      const results = record.graph.node(
-        operator,
-        again ? inputs.map(again) : inputs,
-        attributes,
-        outputs,
-        domain,
-      )
+      const results = record.graph.copy(node, again ? inputs.map(again) : inputs)
       const { source } = results[0]
       if (again === null && source.kind === 'node') blocks.at(-1)?.nodes.add(source.node)
       return results
@@ -61,8 +55,8 @@ function copier(record: Recording, block: Block | undefined, dy: Value): (value:
   const copyOf = (value: Value): Value => {
     const { source } = value
     if (!copies.has(value) && source.kind === 'node' && nodes.has(source.node)) {
-      const { operator, inputs, attributes, outputs, domain } = source.node
-      const made = record.graph.node(operator, inputs.map(copyOf), attributes, outputs, domain)
+      const { inputs, outputs } = source.node
+      const made = record.graph.copy(source.node, inputs.map(copyOf))
       for (const [i, output] of outputs.entries()) copies.set(output, made[i])
     }
     return copies.get(value) ?? value

@@ -31,14 +31,14 @@ export function resizable(first: Recorded, second: Recorded): Graph {
   const twins = second.graph.nodes.values()
   let constants: SizedConstants | undefined
   const graph = rewrite(first.graph, [
-    ({ operator, inputs, attributes, outputs, domain }, { record }) => {
+    (node, { record }) => {
+      const { operator, inputs, attributes } = node
       const twin = twins.next().value
       if (twin?.operator !== operator || JSON.stringify(twin.attributes) !== JSON.stringify(attributes))
         throw new TraceError(`the operator ${operator} depends on a size`)
-      const sized = constants ?? new SizedConstants(record, products)
-      constants = sized
-      const resized = inputs.map((input, i) => sized.inPlaceOf(input, twin.inputs[i]))
-      return record.graph.node(operator, resized, attributes, outputs, domain)
+      constants ??= new SizedConstants(record, products)
+      const resized = inputs.map((input, i) => constants!.inPlaceOf(input, twin.inputs[i]))
+      return record.graph.copy(node, resized)
     },
   ])
   return { ...graph, inputs: [...graph.inputs, { name: SIZES, value: constants!.input }] }

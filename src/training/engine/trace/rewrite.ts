@@ -35,7 +35,7 @@ export function rewrite(graph: Graph, rules: readonly Rule[]): Graph {
   for (const node of graph.nodes) {
     const inputs = node.inputs.map(translate)
     const current = { ...node, inputs }
-    const outputs = firstMatch(rules, current, context) ?? recordAgain(builder, current)
+    const outputs = firstMatch(rules, current, context) ?? builder.copy(current)
     for (const [i, output] of node.outputs.entries()) {
       const { id } = outputs[i]
       replaced.set(output.id, outputs[i])
@@ -53,10 +53,6 @@ function firstMatch(rules: readonly Rule[], node: Node, context: RewriteContext)
     if (outputs !== null) return outputs
   }
   return null
-}
-
-function recordAgain(builder: GraphBuilder, node: Node): readonly Value[] {
-  return builder.node(node.operator, node.inputs, node.attributes, node.outputs, node.domain)
 }
 
 function countUses({ nodes, outputs }: Graph): Map<number, number> {

@@ -1,8 +1,8 @@
 // Adds rows at given indices. ONNX has an operator for this, ScatterND with
 // reduction, but on the CPU it loses updates if indices repeat and there
 // are several threads. So a matrix product does it instead, or the host.
-import { asInt64, SCATTER_ADD } from './arrays.js'
-import { type Graph, type NamedValue, sameShape, type Value } from './graph.js'
+import { asInt64, counted, SCATTER_ADD } from './arrays.js'
+import { type Graph, type NamedValue, producer, sameShape, type Value } from './graph.js'
 import type { Recording } from './recording.js'
 import { type Rule, rewrite } from './rewrite.js'
 
@@ -18,13 +18,7 @@ export const scatterByProduct: Rule = (node, { record }) => {
   const N = ids.shape[0]
   const across = record.reshape(ids, [1, N])
   if (shape[0] <= N) {
-    const all = record.graph.constant(
-      Int32Array.from({ length: shape[0] }, (_, i) => i),
-      {
-        type: 'int32',
-        shape: [shape[0], 1],
-      },
-    )
+    const all = counted(record, [shape[0], 1])
     return [record.one('MatMul', [equal(record, all, across), rows], shape)]
   }
   const down = record.reshape(ids, [N, 1])
@@ -69,15 +63,12 @@ export function scatterOnHost(graph: Graph): { graph: Graph; additions: HostAddi
 /**
  * Splits base + scattered rows. They must have the same shape, because the host writes to a full-size output.
  */
-function splitAddition({ source, shape }: Value): { base: Value; ids: Value; rows: Value } | null {
-  if (source.kind !== 'node' || source.node.operator !== 'Add') return null
-  const { inputs } = source.node
-  const scattered = inputs.find(
-    (input) => input.source.kind === 'node' && input.source.node.operator === SCATTER_ADD,
-  )
-  if (scattered === undefined || scattered.source.kind !== 'node') return null
-  const base = inputs[0] === scattered ? inputs[1] : inputs[0]
-  if (!sameShape(base.shape, shape) || !sameShape(scattered.shape, shape)) return null
-  const [ids, rows] = scattered.source.node.inputs
-  return { base, ids, rows }
+function splitAddition(value: Value): { base: Value; ids: Value; rows: Value } | null {
+  const addition = producer(value)
+  if (addition?.operator !== 'Add') return null
+  const { inputs } = addition
+  const at = inputs.findIndex((input) => producer(input)?.operator === SCATTER_ADD)
+  if (at === -1 || !inputs.every(({ shape }) => sameShape(shape, value.shape))) return null
+  const [ids, rows] = producer(inputs[at])!.inputs
+  return { base: inputs[1 - at], ids, rows }
 }

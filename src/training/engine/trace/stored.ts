@@ -1,7 +1,7 @@
 // Records the tensors of a base as constants that stay in their file, and the operators that widen them.
 
 import { BLOCK, type StoredTensor, scalesOf } from '../../model/adapters/base-layout.js'
-import { onnxType } from './elementwise.js'
+import { cast } from './elementwise.js'
 import type { ElementType, Graph, Node, Source, Value } from './graph.js'
 import type { KernelRecorder } from './kernel.js'
 import type { Recording } from './recording.js'
@@ -14,17 +14,14 @@ const types: Readonly<Record<StoredTensor['bits'], ElementType>> = {
 }
 
 export const storedTensors: Readonly<Record<string, KernelRecorder>> = {
-  Stored: (record, { ids }, attrs) => {
-    const { path, ...tensor } = attrs as unknown as StoredTensor & { path: string }
-    return dequantizedTensor(record, path, tensor, ids)
-  },
+  Stored: (record, { ids }, { path, ...tensor }: StoredTensor & { path: string }) =>
+    dequantizedTensor(record, path, tensor, ids),
 }
 
 /** @param ids the rows to take; all by default */
 export function dequantizedTensor(record: Recording, path: string, tensor: StoredTensor, ids?: Value): Value {
   const { shape, bits, offset } = tensor
-  const widened = (x: Value) =>
-    x.type === 'float32' ? x : record.one('Cast', [x], x.shape, { to: onnxType.float32 }, 'float32')
+  const widened = (x: Value) => cast(record, x, 'float32')
   const values = record.graph.stored(path, offset, { type: types[bits], shape })
   if (ids !== undefined) return widened(record.one('Gather', [values, ids], [ids.shape[0], shape[1]]))
   if (bits >= 16) return widened(values)
@@ -32,13 +29,8 @@ export function dequantizedTensor(record: Recording, path: string, tensor: Store
     type: 'float16',
     shape: [shape[0], shape[1] / BLOCK],
   })
-  return record.one(
-    'DequantizeLinear',
-    [values, widened(scales)],
-    shape,
-    { axis: 1, block_size: BLOCK },
-    'float32',
-  )
+  const blocks = { axis: 1, block_size: BLOCK }
+  return record.one('DequantizeLinear', [values, widened(scales)], shape, blocks, 'float32')
 }
 
 export type Stored = Value & { readonly source: Extract<Source, { kind: 'stored' }> }

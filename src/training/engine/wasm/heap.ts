@@ -15,6 +15,9 @@ export interface WasmModule {
   cwrap(name: string, returns: null, parameters: readonly string[]): (...values: unknown[]) => void
 }
 
+/** A kernel's inputs, by name. */
+export type Inputs = Readonly<Record<string, tf.TensorInfo>>
+
 export function moduleOf(backend: BackendWasm): WasmModule {
   return backend.wasm as unknown as WasmModule
 }

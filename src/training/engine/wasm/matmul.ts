@@ -1,10 +1,9 @@
 // Matrix products on the wasm backend, all with XNNPACK. The stock kernel uses XNNPACK only for a single pair
 // of untransposed matrices. For everything else it uses a scalar loop, which is about ten times slower.
 import type { BackendWasm } from '@tensorflow/tfjs-backend-wasm'
+import { memoized } from '../../../base/memoized.js'
 import { tf } from '../../model/tensorflow.js'
-import { floatsOf, moduleOf } from './heap.js'
-
-type NativeProduct = (...values: unknown[]) => void
+import { floatsOf, type Inputs, moduleOf, type WasmModule } from './heap.js'
 
 const BYTES_PER_FLOAT = 4
 
@@ -13,36 +12,19 @@ const A_VIEW = 0x7ffffff0
 const B_VIEW = A_VIEW + 1
 const OUT_VIEW = A_VIEW + 2
 
-/** The BatchMatMul kernel to register in place of `stock`, which stays in use for broadcast batches. */
-export function matMulKernel(stock: tf.KernelConfig): tf.KernelConfig {
-  let native: NativeProduct
-  return {
-    ...stock,
-    setupFunc: (backend) => {
-      stock.setupFunc?.(backend)
-      const types = ['number', 'array', 'number', 'number', 'array', 'number', 'number', 'number', 'number']
-      native = moduleOf(backend as BackendWasm).cwrap('BatchMatMul', null, types)
-    },
-    kernelFunc: ({ inputs, backend, attrs }) => {
-      const a = inputs.a as tf.TensorInfo
-      const b = inputs.b as tf.TensorInfo
-      if (!tf.util.arraysEqual(a.shape.slice(0, -2), b.shape.slice(0, -2))) {
-        return stock.kernelFunc({ inputs, backend, attrs })
-      }
-      const { transposeA, transposeB } = attrs as unknown as tf.BatchMatMulAttrs
-      return product(native, backend as BackendWasm, a, b, transposeA, transposeB)
-    },
-  }
-}
+const nativeProductOf = memoized((module: WasmModule) => {
+  const types = ['number', 'array', 'number', 'number', 'array', 'number', 'number', 'number', 'number']
+  return module.cwrap('BatchMatMul', null, types)
+})
 
-function product(
-  native: NativeProduct,
+/** Returns null for broadcast batches, which are left to the stock kernel. */
+export function matMul(
   backend: BackendWasm,
-  a: tf.TensorInfo,
-  b: tf.TensorInfo,
-  transposeA: boolean,
-  transposeB: boolean,
-): tf.TensorInfo {
+  { a, b }: Inputs,
+  { transposeA, transposeB }: tf.BatchMatMulAttrs,
+) {
+  if (!tf.util.arraysEqual(a.shape.slice(0, -2), b.shape.slice(0, -2))) return null
+  const native = nativeProductOf(moduleOf(backend))
   const left = transposeA ? transposed(backend, a) : a
   const right = transposeB ? transposed(backend, b) : b
   const batches = left.shape.slice(0, -2)

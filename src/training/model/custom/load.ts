@@ -11,7 +11,7 @@ import { UserError } from '../../../base/user-error.js'
 import type { ModelChoice } from '../../../protocol/swarmfile/model-schema.js'
 import { nearest } from '../../../protocol/swarmfile/nearest.js'
 import { layOut, viewOf } from '../../../protocol/vectors/layout.js'
-import type { Architecture } from '../architecture.js'
+import { type Architecture, textRows } from '../architecture.js'
 import type { ModelConfig } from '../config.js'
 import { reasonOf, runExport, wrongFile } from './errors.js'
 import type { CustomModule, CustomParameter } from './exports.js'
@@ -84,8 +84,7 @@ export function customArchitecture(config: ModelConfig, module: CustomModule): A
   const initial = new Map<string, CustomParameter>(given)
   return {
     layout,
-    rowLength: config.context + 1,
-    predictions: config.context,
+    ...textRows(config.context),
     vocabulary: config.vocabulary,
     initial: (seed) => {
       const theta = new Float32Array(layout.size)

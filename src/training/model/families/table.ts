@@ -1,4 +1,5 @@
 // The table of a family's tensors. Parameters, adapters, Muon's matrices and all exports follow from it.
+import { mapValues } from '../../../base/records.js'
 
 export interface Entry {
   /** The parameter that holds it. Entries with the same parameter are stored side by side. */
@@ -53,9 +54,4 @@ export const zeroCentered = (usual: Entry): Entry => ({
 })
 
 export const withZeroCenteredNorms = (table: Table): Table =>
-  Object.fromEntries(
-    Object.entries(table).map(([key, one]) => [
-      key,
-      one.parameter.endsWith('.gain') ? zeroCentered(one) : one,
-    ]),
-  )
+  mapValues(table, (one) => (one.parameter.endsWith('.gain') ? zeroCentered(one) : one))

@@ -10,17 +10,16 @@ import { withGradient } from './custom-gradient.js'
 /** Added to the scores of future positions: its exponential is 0 next to that of any real score. */
 export const MASKED = -1e9
 
-/**
- * Longer contexts have two blocks of queries. More blocks would skip more of the future, but gain nothing.
- */
-const LONGEST_WHOLE = 128
+/** Longer contexts are cut into blocks of queries. Smaller blocks would skip more of the future, but gain nothing. */
+const BLOCK = 128
+/** Packed rows have two blocks, however far they are trimmed. Long texts have twice as many. */
 export const QUERY_BLOCKS = 2
 
 /**
- * Up to this context, the weights are kept for the gradient. Beyond it they would outgrow a layer's other
- * activations, so the gradient computes them again.
+ * Up to this context, or twice that with four blocks, the weights are kept for the gradient. Beyond it they would
+ * outgrow a layer's other activations, so the gradient computes them again.
  */
-export const LONGEST_KEPT = 256
+export const LONGEST_KEPT = QUERY_BLOCKS * BLOCK
 
 export interface AttentionShape {
   readonly context: number
@@ -54,7 +53,8 @@ export function queryBlocks(
   tree?: Tree,
   isWhole = false,
 ): QueryBlock[] {
-  const size = isWhole || context <= LONGEST_WHOLE ? context : Math.ceil(context / QUERY_BLOCKS)
+  const blocks = tree === undefined && context > LONGEST_KEPT ? 2 * QUERY_BLOCKS : QUERY_BLOCKS
+  const size = isWhole || context <= BLOCK ? context : Math.ceil(context / blocks)
   return Array.from({ length: Math.ceil(context / size) }, (_, block) => {
     const first = block * size
     const end = Math.min(context, first + size)
@@ -127,7 +127,7 @@ export function causalAttention(
   blocks: readonly QueryBlock[],
   shape: AttentionShape,
 ): tf.Tensor2D {
-  const keepsWeights = shape.context <= LONGEST_KEPT
+  const keepsWeights = shape.context <= Math.max(LONGEST_KEPT, blocks.length * BLOCK)
   const forward = () => {
     const [q_TGn, k_TGk, v_TGk] = [q, k, v].map((x) => toPositions(x, shape))
     const weights = blocks.map((block) => attentionWeights(q_TGn, k_TGk, block, shape))

@@ -10,12 +10,6 @@ import { runKernel } from './kernel.js'
 const LINEAR = 2 * Math.sqrt(2 / Math.PI)
 const CUBIC = 0.044715 * LINEAR
 
-/** The definition, in plain operations. */
-export function plainGelu(x: tf.Tensor2D): tf.Tensor2D {
-  return tf.mul(x, gate(x, tf.square(x)))
-}
-
-/** Equals plainGelu. */
 export function gelu(x: tf.Tensor2D): tf.Tensor2D {
   return withGradient([x], () => oneKernel(x) ?? severalKernels(x), geluGradient)
 }

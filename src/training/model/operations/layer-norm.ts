@@ -4,12 +4,6 @@ import { tf } from '../tensorflow.js'
 import { withGradient } from './custom-gradient.js'
 import { runKernel } from './kernel.js'
 
-/** The definition, in plain operations. */
-export function plainLayerNorm(x_ND: tf.Tensor2D, gain_D: tf.Tensor1D, offset_D: tf.Tensor1D): tf.Tensor2D {
-  return tf.add(tf.mul(normalise(x_ND).unit_ND, gain_D), offset_D)
-}
-
-/** Equals plainLayerNorm. */
 export function layerNorm(x_ND: tf.Tensor2D, gain_D: tf.Tensor1D, offset_D: tf.Tensor1D): tf.Tensor2D {
   const forward = () => oneKernel(x_ND, gain_D, offset_D) ?? severalKernels(x_ND, gain_D, offset_D)
   return withGradient([x_ND, gain_D, offset_D], forward, layerNormGradient)
@@ -24,17 +18,12 @@ function oneKernel(x: tf.Tensor2D, gain: tf.Tensor1D, offset: tf.Tensor1D) {
 }
 
 function severalKernels(x_ND: tf.Tensor2D, gain_D: tf.Tensor1D, offset_D: tf.Tensor1D) {
-  const { unit_ND, inverse_N1 } = normalise(x_ND)
-  const value: tf.Tensor2D = tf.add(tf.mul(unit_ND, gain_D), offset_D)
-  return { value, saved: [gain_D, inverse_N1, unit_ND] }
-}
-
-/** x minus its mean, divided by its standard deviation; and the reciprocal of that deviation. */
-function normalise(x_ND: tf.Tensor2D) {
   const centred_ND = tf.sub(x_ND, tf.mean(x_ND, -1, true))
   const variance_N1 = tf.mean(tf.square(centred_ND), -1, true)
   const inverse_N1 = tf.rsqrt(tf.add(variance_N1, NORM_EPSILON))
-  return { unit_ND: tf.mul(centred_ND, inverse_N1), inverse_N1 }
+  const unit_ND = tf.mul(centred_ND, inverse_N1)
+  const value: tf.Tensor2D = tf.add(tf.mul(unit_ND, gain_D), offset_D)
+  return { value, saved: [gain_D, inverse_N1, unit_ND] }
 }
 
 /** dx = (du - mean(du) - u mean(du u)) / deviation, with u the normalised x and du = dy gain. */

@@ -3,18 +3,10 @@ import { tf } from '../tensorflow.js'
 import { withGradient } from './custom-gradient.js'
 import { runKernel } from './kernel.js'
 
-/** The definition, in plain operations. */
-export function plainRmsNorm(x_ND: tf.Tensor2D, gain_D: tf.Tensor1D, epsilon: number): tf.Tensor2D {
-  return tf.mul(tf.mul(x_ND, inverseOf(x_ND, epsilon)), gain_D)
-}
-
-const inverseOf = (x_ND: tf.Tensor, epsilon: number): tf.Tensor =>
-  tf.rsqrt(tf.add(tf.mean(tf.square(x_ND), -1, true), epsilon))
-
-/** Equals plainRmsNorm. With u = x / rms and du = dy gain: dx = (du - u mean(du u)) / rms. */
+/** Computes u gain. With u = x / rms and du = dy gain: dx = (du - u mean(du u)) / rms. */
 export function rmsNorm(x_ND: tf.Tensor2D, gain_D: tf.Tensor1D, epsilon: number): tf.Tensor2D {
   const forward = () => {
-    const inverse_N1 = inverseOf(x_ND, epsilon)
+    const inverse_N1 = tf.rsqrt(tf.add(tf.mean(tf.square(x_ND), -1, true), epsilon))
     const unit_ND = tf.mul(x_ND, inverse_N1)
     return { value: tf.mul(unit_ND, gain_D) as tf.Tensor2D, saved: [gain_D, inverse_N1, unit_ND] }
   }

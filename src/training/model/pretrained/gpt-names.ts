@@ -4,24 +4,21 @@ import type { ModelConfig } from '../config.js'
 import { layoutOf } from '../parameters.js'
 import { type Counterpart, type Names, sideBySide } from './decoder.js'
 
-/** Keyed by the part of a block. GPT-Neo has separate queries, keys and values. */
-const partsOfBlocks: Readonly<Record<ModelConfig['family'], Readonly<Record<string, readonly string[]>>>> = {
-  gpt2: {
-    'attention.norm': ['ln_1'],
-    'attention.in': ['attn.c_attn'],
-    'attention.out': ['attn.c_proj'],
-    'mlp.norm': ['ln_2'],
-    'mlp.in': ['mlp.c_fc'],
-    'mlp.out': ['mlp.c_proj'],
-  },
-  'gpt-neo': {
-    'attention.norm': ['ln_1'],
-    'attention.in': ['attn.attention.q_proj', 'attn.attention.k_proj', 'attn.attention.v_proj'],
-    'attention.out': ['attn.attention.out_proj'],
-    'mlp.norm': ['ln_2'],
-    'mlp.in': ['mlp.c_fc'],
-    'mlp.out': ['mlp.c_proj'],
-  },
+/** Keyed by the part of a block. */
+const gpt2Parts: Readonly<Record<string, readonly string[]>> = {
+  'attention.norm': ['ln_1'],
+  'attention.in': ['attn.c_attn'],
+  'attention.out': ['attn.c_proj'],
+  'mlp.norm': ['ln_2'],
+  'mlp.in': ['mlp.c_fc'],
+  'mlp.out': ['mlp.c_proj'],
+}
+
+/** GPT-Neo has separate queries, keys and values. */
+const neoParts: typeof gpt2Parts = {
+  ...gpt2Parts,
+  'attention.in': ['attn.attention.q_proj', 'attn.attention.k_proj', 'attn.attention.v_proj'],
+  'attention.out': ['attn.attention.out_proj'],
 }
 
 const outsideOfBlocks: Readonly<Record<string, string>> = {
@@ -46,7 +43,7 @@ function counterpartsOf(ours: PlacedTensor, { family }: ModelConfig): Counterpar
   const width = shape[shape.length - 1]
   const [, block, part, role] = /^block\.(\d+)\.(.+)\.(\w+)$/.exec(name) ?? []
   if (block === undefined) return sideBySide(ours, [{ name: outsideOfBlocks[name], columns: width }], false)
-  const names = partsOfBlocks[family][part]
+  const names = (family === 'gpt-neo' ? neoParts : gpt2Parts)[part]
   const theirs = role === 'weight' || role === 'gain' ? 'weight' : 'bias'
   return sideBySide(
     ours,

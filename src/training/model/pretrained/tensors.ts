@@ -33,9 +33,7 @@ export function slicesOf({ shape }: LazyTensor): (readonly [begin: number, end: 
 export function transposed(values: Float32Array, columns: number): Float32Array {
   const rows = values.length / columns
   const result = new Float32Array(values.length)
-  for (let row = 0; row < rows; row++)
-    for (let column = 0; column < columns; column++)
-      result[column * rows + row] = values[row * columns + column]
+  transposeInto(result, rows, values, columns, [rows, columns])
   return result
 }
 

@@ -7,16 +7,17 @@ import {
   plainCausalAttention,
   queryBlocks,
 } from '../../../../src/training/model/operations/attention.js'
-import { convolve, plainConvolve } from '../../../../src/training/model/operations/convolution.js'
+import { convolve } from '../../../../src/training/model/operations/convolution.js'
 import { embed, plainEmbed } from '../../../../src/training/model/operations/embedding.js'
-import { gelu, plainGelu } from '../../../../src/training/model/operations/gelu.js'
-import { layerNorm, plainLayerNorm } from '../../../../src/training/model/operations/layer-norm.js'
+import { gelu } from '../../../../src/training/model/operations/gelu.js'
+import { layerNorm } from '../../../../src/training/model/operations/layer-norm.js'
 import { angles, plainRotate, rotate } from '../../../../src/training/model/operations/rope.js'
 import {
   plainTiedCrossEntropy,
   tiedCrossEntropy,
   tiedEvaluation,
 } from '../../../../src/training/model/operations/tied-cross-entropy.js'
+import { plainConvolve, plainGelu, plainLayerNorm } from '../../model/plain-operations.js'
 import { plainSharedAttention, sharedAttention } from '../../model/shared-attention.js'
 import {
   assertEqualResults,
@@ -89,7 +90,7 @@ describe('A compiled operation with a custom gradient', () => {
     await assertEqual(feeds, program(gelu), program(plainGelu))
   })
 
-  for (const context of [5, 70, 130, 300]) {
+  for (const context of [5, 70, 130, 300, 520]) {
     it(`equals plain causal attention for ${context} positions`, async () => {
       const shape = { context, batch: 2, heads: 2, headSize: 4 }
       const size = [context * 2, 8]

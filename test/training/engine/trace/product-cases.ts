@@ -1,9 +1,8 @@
 // A case for every kernel that reduces, multiplies, convolves or normalizes.
 import * as tf from '@tensorflow/tfjs-core'
-import { plainGelu } from '../../../../src/training/model/operations/gelu.js'
 import { runKernel } from '../../../../src/training/model/operations/kernel.js'
-import { plainLayerNorm } from '../../../../src/training/model/operations/layer-norm.js'
 import { angles, plainRotate } from '../../../../src/training/model/operations/rope.js'
+import { plainGelu, plainLayerNorm } from '../../model/plain-operations.js'
 import { type Case, truth, unary } from './kernel-inputs.js'
 import { repeated } from './programs.js'
 

@@ -3,13 +3,13 @@ import { tf } from '../../../model/tensorflow.js'
 import type { Composed } from './composition.js'
 
 export const composedArrays: Readonly<Record<string, Composed>> = {
-  Unpack: ({ value }, attrs) => {
-    const along = tf.util.parseAxisParam((attrs as unknown as tf.UnpackAttrs).axis, value.shape)[0]
+  Unpack: ({ value }, { axis }: tf.UnpackAttrs) => {
+    const along = tf.util.parseAxisParam(axis, value.shape)[0]
     const shape = value.shape.toSpliced(along, 1)
     return tf.split(value, value.shape[along], along).map((part) => tf.reshape(part, shape))
   },
-  Reverse: ({ x }, attrs) => {
-    const axes = tf.util.parseAxisParam((attrs as unknown as tf.ReverseAttrs).dims, x.shape)
+  Reverse: ({ x }, { dims }: tf.ReverseAttrs) => {
+    const axes = tf.util.parseAxisParam(dims, x.shape)
     return axes.reduce((reversed, axis) => {
       const last = x.shape[axis] - 1
       return taken(reversed, { first: last, step: -1, count: last + 1 }, axis)
@@ -29,9 +29,8 @@ export interface Steps {
 }
 
 /** The indices that a strided slice selects along each axis, and the shape of the result. */
-export function stridesOf(x: tf.Tensor, attrs: tf.NamedAttrMap): { steps: Steps[]; shape: number[] } {
-  const { begin, end, strides, ...masks } = attrs as unknown as tf.StridedSliceAttrs
-  const { beginMask, endMask, ellipsisMask, newAxisMask, shrinkAxisMask } = masks
+export function stridesOf(x: tf.Tensor, attrs: tf.StridedSliceAttrs): { steps: Steps[]; shape: number[] } {
+  const { begin, end, strides, beginMask, endMask, ellipsisMask, newAxisMask, shrinkAxisMask } = attrs
   const info = tf.slice_util.sliceInfo(
     x.shape,
     begin,

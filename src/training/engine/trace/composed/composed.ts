@@ -23,7 +23,7 @@ export function registerComposed(backendName: string, wrong: readonly string[] =
       tf.unregisterKernel(kernelName, backendName)
     }
     const kernelFunc: tf.KernelFunc = ({ inputs, attrs }) =>
-      tf.tidy(() => compose(inputs as Record<string, tf.Tensor>, attrs ?? {}))
+      tf.tidy(() => compose(inputs as Record<string, tf.Tensor>, (attrs ?? {}) as never))
     tf.registerKernel({ kernelName, backendName, kernelFunc })
   }
 }

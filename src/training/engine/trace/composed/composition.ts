@@ -2,8 +2,5 @@
 // operations whose kernels can already be recorded.
 import type { tf } from '../../../model/tensorflow.js'
 
-/** Inputs are by name, or by position for kernels with a list of inputs. */
-export type Composed = (
-  inputs: Readonly<Record<string, tf.Tensor>>,
-  attrs: tf.NamedAttrMap,
-) => tf.Tensor | tf.Tensor[]
+/** Inputs are by name, or by position for kernels with a list of inputs. Each kernel declares its attributes. */
+export type Composed = (inputs: Readonly<Record<string, tf.Tensor>>, attrs: never) => tf.Tensor | tf.Tensor[]

@@ -47,13 +47,8 @@ function product(a: Named, b: Named, wanted: readonly number[]): Named {
   )
   const axes = [...batches, ...rows, ...columns]
   const result = tf.matMul(left.tensor, right.tensor, left.isTransposed, !right.isTransposed)
-  return {
-    tensor: tf.reshape(
-      result,
-      axes.map((axis) => extents.get(axis)!),
-    ),
-    axes,
-  }
+  const shape = axes.map((axis) => extents.get(axis)!)
+  return { tensor: tf.reshape(result, shape), axes }
 }
 
 /**
@@ -76,8 +71,6 @@ function matrices(
 }
 
 function inOrder({ tensor, axes }: Named, wanted: readonly number[]): tf.Tensor {
-  return tf.transpose(
-    tensor,
-    wanted.map((axis) => axes.indexOf(axis)),
-  )
+  const order = wanted.map((axis) => axes.indexOf(axis))
+  return tf.transpose(tensor, order)
 }

@@ -5,10 +5,8 @@ import type { Composed } from './composition.js'
 const { SELU_SCALE, SELU_SCALEALPHA } = tf.backend_util
 
 export const composedElementwise: Readonly<Record<string, Composed>> = {
-  ClipByValue: ({ x }, attrs) => {
-    const { clipValueMin, clipValueMax } = attrs as unknown as tf.ClipByValueAttrs
-    return tf.cast(tf.minimum(tf.maximum(x, clipValueMin), clipValueMax), x.dtype)
-  },
+  ClipByValue: ({ x }, { clipValueMin, clipValueMax }: tf.ClipByValueAttrs) =>
+    tf.cast(tf.minimum(tf.maximum(x, clipValueMin), clipValueMax), x.dtype),
   Relu6: ({ x }) => tf.minimum(tf.relu(x), 6),
   Prelu: ({ x, alpha }) => tf.add(tf.relu(x), tf.mul(alpha, tf.minimum(x, 0))),
   Selu: ({ x }) => tf.add(tf.mul(SELU_SCALE, tf.relu(x)), tf.mul(SELU_SCALEALPHA, tf.elu(tf.minimum(x, 0)))),
@@ -30,10 +28,7 @@ export const composedElementwise: Readonly<Record<string, Composed>> = {
   },
   SquaredDifference: ({ a, b }) => tf.square(tf.sub(a, b)),
   Sign: ({ x }) => tf.sub(numbers(tf.greater(x, 0)), numbers(tf.less(x, 0))),
-  Step: ({ x }, attrs) => {
-    const { alpha } = attrs as unknown as tf.StepAttrs
-    return tf.add(tf.mul(numbers(tf.greater(x, 0)), 1 - alpha), alpha)
-  },
+  Step: ({ x }, { alpha }: tf.StepAttrs) => tf.add(tf.mul(numbers(tf.greater(x, 0)), 1 - alpha), alpha),
 
   NotEqual: ({ a, b }) => tf.logicalNot(tf.equal(a, b)),
   IsNan: ({ x }) => tf.notEqual(x, x),

@@ -28,9 +28,11 @@ export function moved(x: tf.Tensor, by: number, empty: number, axis: number, rev
   if (by >= extent) return tf.fill(x.shape, empty)
   const begin = x.shape.map((_, i) => (i === axis && reverse ? by : 0))
   const kept = tf.slice(x, begin, x.shape.with(axis, extent - by))
-  const paddings = x.shape.map((_, i): [number, number] => {
-    if (i !== axis) return [0, 0]
-    return reverse ? [0, by] : [by, 0]
-  })
-  return tf.pad(kept, paddings, empty)
+  return padAlong(kept, axis, reverse ? [0, by] : [by, 0], empty)
+}
+
+/** Pads a single axis. */
+export function padAlong(x: tf.Tensor, axis: number, sides: [number, number], value = 0): tf.Tensor {
+  const paddings = x.shape.map((_, i): [number, number] => (i === axis ? sides : [0, 0]))
+  return tf.pad(x, paddings, value)
 }
