@@ -30,128 +30,95 @@ import { onPartReady } from './teams/head.js'
 import { onRemoteValidation } from './validation/collecting.js'
 
 export function onMessage(ctx: StepContext, from: PeerId, message: Message): void {
-  switch (message.type) {
-    case 'heartbeat':
-    case 'welcome':
-    case 'turned-away':
-    case 'append':
-    case 'take-over':
-    case 'entries':
-    case 'settled':
-    case 'version':
-    case 'best':
-    case 'homes':
-    case 'dismiss':
-    case 'benchmark':
-    case 'want-digest':
-    case 'heal':
-      if (acceptFromLeader(ctx, from, message)) onLeaderMessage(ctx, from, message)
-      return
-    case 'ask-vote':
-      return onAskVote(ctx, from, message)
-    case 'vote':
-      return onVote(ctx, from, message)
-    case 'redirect':
-      return onRedirect(ctx, from, message)
-    case 'base-ready':
-      changeWorker(ctx, { baseAtHead: { ...ctx.state.worker.baseAtHead, [from]: message.assignment } })
-      acceptTeamHead(ctx, from, message)
-      return getBaseVersion(ctx)
-    case 'part-ready':
-      return onPartReady(ctx, from, message.manifest)
-    case 'stop-run':
-      return onStopRun(ctx, from, message)
-    case 'stopping':
-      // The core of the peer that waits for this confirmation has already ended, so it is counted outside the core.
-      return
-    case 'branching':
-      return onBranching(ctx, from, message)
-    default:
-      return onMemberMessage(ctx, from, message)
-  }
+  if (isLeaderMessage(message) && !acceptFromLeader(ctx, from, message)) return
+  const handle = handlers[message.type] as Handler<Message>
+  handle(ctx, from, message)
 }
 
-function onLeaderMessage(ctx: StepContext, from: PeerId, message: LeaderMessage): void {
-  switch (message.type) {
-    case 'heartbeat':
-      onHeartbeat(ctx, from, message)
-      break
-    case 'welcome':
-      onWelcome(ctx, message)
-      return publishRestored(ctx)
-    case 'turned-away':
-      change(ctx, { ended: true })
-      return emit(ctx, { type: 'end', outcome: 'turned-away', reason: message.reason })
-    case 'append':
-      onEntriesAppended(ctx, from, message)
-      break
-    case 'take-over':
-      // If this peer is stopping too, it cannot take over from the leader.
-      return ctx.state.leaving ? leave(ctx) : onTakeOver(ctx, from)
-    case 'entries':
-      return onEntries(ctx, message)
-    case 'settled':
-      return onVerdict(ctx, message.assignment, message.outcome, message.version)
-    case 'version':
-      onVersionAnnounced(ctx, message)
-      return fetchModelBeforeLeaving(ctx, message)
-    case 'best':
-      return onBestNamed(ctx, message)
-    case 'homes':
-      return onSitesTable(ctx, message)
-    case 'dismiss':
-      return onDismissed(ctx)
-    case 'benchmark':
-      return startBenchmark(ctx, from, message.of)
-    case 'want-digest':
-      return onWantDigest(ctx, from, message.version)
-    case 'heal':
-      return onHeal(ctx, message.version, message.stateDigest)
-    default:
-      return message satisfies never
-  }
-  leaveIfFree(ctx)
+const isLeaderMessage = (message: Message): message is LeaderMessage => message.type in fromLeader
+
+type Handler<One> = (ctx: StepContext, from: PeerId, message: One) => void
+type Handlers<Some extends Message> = { readonly [One in Some as One['type']]: Handler<One> }
+
+const fromLeader: Handlers<LeaderMessage> = {
+  heartbeat(ctx, from, message) {
+    onHeartbeat(ctx, from, message)
+    leaveIfFree(ctx)
+  },
+  welcome(ctx, _, message) {
+    onWelcome(ctx, message)
+    publishRestored(ctx)
+  },
+  'turned-away'(ctx, _, { reason }) {
+    change(ctx, { ended: true })
+    emit(ctx, { type: 'end', outcome: 'turned-away', reason })
+  },
+  append(ctx, from, message) {
+    onEntriesAppended(ctx, from, message)
+    leaveIfFree(ctx)
+  },
+  // If this peer is stopping too, it cannot take over from the leader.
+  'take-over': (ctx, from) => (ctx.state.leaving ? leave(ctx) : onTakeOver(ctx, from)),
+  entries: (ctx, _, message) => onEntries(ctx, message),
+  settled: (ctx, _, { assignment, outcome, version }) => onVerdict(ctx, assignment, outcome, version),
+  version(ctx, _, message) {
+    onVersionAnnounced(ctx, message)
+    fetchModelBeforeLeaving(ctx, message)
+  },
+  best: (ctx, _, message) => onBestNamed(ctx, message),
+  homes: (ctx, _, message) => onSitesTable(ctx, message),
+  dismiss: onDismissed,
+  benchmark: (ctx, from, { of }) => startBenchmark(ctx, from, of),
+  'want-digest': (ctx, from, { version }) => onWantDigest(ctx, from, version),
+  heal: (ctx, _, { version, stateDigest }) => onHeal(ctx, version, stateDigest),
 }
 
-function onMemberMessage(ctx: StepContext, from: PeerId, message: MemberMessage): void {
-  switch (message.type) {
-    case 'join':
-      return onJoin(ctx, from, message)
-    case 'pulse':
-      return onPulse(ctx, from, message)
-    case 'appended':
-      if (message.epoch !== ctx.state.generation) return
-      if (message.term > ctx.state.term) return onNewerTerm(ctx, from, message.term)
-      if (message.term === ctx.state.term && onAppended(ctx, from, message)) advanceCommit(ctx)
-      return
-    case 'digest-of':
-      return onDigestOf(ctx, from, message)
-    case 'benchmarked':
-      onBenchmarked(ctx, from, message)
-      return resplit(ctx)
-    case 'offer':
-      return onOffer(ctx, from, message.manifest)
-    case 'give-up':
-      return onGiveUp(ctx, from, message)
-    case 'validated':
-      onRemoteValidation(ctx, from, message)
-      return afterValidation(ctx)
-    case 'leave':
-      onLeave(ctx, from, message.reason)
-      return leaveIfNoSuccessor(ctx)
-    case 'shut-out':
-      return onRevokeRequest(ctx, from, message)
-    case 'ask-limit':
-      return onAskLimit(ctx, from, message)
-    case 'reaches':
-      return onReplicaConnections(ctx, from, message.peers)
-    case 'kept':
-      return onBestSaved(ctx, from, message.version)
-    case 'farewell':
-      return onFinalStats(ctx, from, message)
-    default:
-      return message satisfies never
-  }
+const toLeader: Handlers<MemberMessage> = {
+  join: onJoin,
+  pulse: onPulse,
+  appended(ctx, from, message) {
+    if (message.epoch !== ctx.state.generation) return
+    if (message.term > ctx.state.term) return onNewerTerm(ctx, from, message.term)
+    if (message.term === ctx.state.term && onAppended(ctx, from, message)) advanceCommit(ctx)
+  },
+  'digest-of': onDigestOf,
+  benchmarked(ctx, from, message) {
+    onBenchmarked(ctx, from, message)
+    resplit(ctx)
+  },
+  offer: (ctx, from, { manifest }) => onOffer(ctx, from, manifest),
+  'give-up': onGiveUp,
+  validated(ctx, from, message) {
+    onRemoteValidation(ctx, from, message)
+    afterValidation(ctx)
+  },
+  leave(ctx, from, { reason }) {
+    onLeave(ctx, from, reason)
+    leaveIfNoSuccessor(ctx)
+  },
+  'shut-out': onRevokeRequest,
+  'ask-limit': onAskLimit,
+  reaches: (ctx, from, { peers }) => onReplicaConnections(ctx, from, peers),
+  kept: (ctx, from, { version }) => onBestSaved(ctx, from, version),
+  farewell: onFinalStats,
+}
+
+const handlers: Handlers<Message> = {
+  ...fromLeader,
+  ...toLeader,
+  'ask-vote': onAskVote,
+  vote: onVote,
+  redirect: onRedirect,
+  'base-ready'(ctx, from, message) {
+    changeWorker(ctx, { baseAtHead: { ...ctx.state.worker.baseAtHead, [from]: message.assignment } })
+    acceptTeamHead(ctx, from, message)
+    getBaseVersion(ctx)
+  },
+  'part-ready': (ctx, from, { manifest }) => onPartReady(ctx, from, manifest),
+  'stop-run': onStopRun,
+  // The core of the peer that waits for this confirmation has already ended, so it is counted outside the core.
+  stopping() {},
+  branching: onBranching,
 }
 
 /** Publishes contributions that survived a restart, as soon as a leader has readmitted the worker. */

@@ -52,128 +52,100 @@ export interface ReadyPart extends TeamRound {
   readonly allowedNorm: number
 }
 
+/** Turns a table of fields into a union of read-only objects, each of which has its key as its `type`. */
+type UnionOf<Table> = { [Type in keyof Table]: Readonly<{ type: Type } & Table[Type]> }[keyof Table]
+
 /** An event as its source creates it, without a time. */
-export type NewEvent =
-  | {
-      /** Local setup is complete. `holding` lists finished contributions that survived a restart, oldest first. */
-      readonly type: 'started'
-      readonly speed: number | null
-      readonly holding: readonly Manifest[]
-      /** Work trained without a leader that the run does not have yet; null or absent if there is none. */
-      readonly apart?: TrainedApart | null
-    }
-  | { readonly type: 'message'; readonly from: PeerId; readonly message: Message }
-  | { readonly type: 'connected'; readonly peer: PeerId }
-  | { readonly type: 'disconnected'; readonly peer: PeerId }
-  | { readonly type: 'timer'; readonly name: TimerName }
+export type NewEvent = UnionOf<Events>
+export type EventOf<Type extends NewEvent['type']> = Extract<NewEvent, { type: Type }>
+
+interface Events {
+  /** Local setup is complete. `holding` lists finished contributions that survived a restart, oldest first. */
+  started: {
+    speed: number | null
+    holding: readonly Manifest[]
+    /** Work trained without a leader that the run does not have yet; null or absent if there is none. */
+    apart?: TrainedApart | null
+  }
+  message: { from: PeerId; message: Message }
+  connected: { peer: PeerId }
+  disconnected: { peer: PeerId }
+  timer: { name: TimerName }
   /** The log is durable up to this entry, which belongs to this term. */
-  | { readonly type: 'persisted'; readonly index: Index; readonly term: Term }
+  persisted: { index: Index; term: Term }
   /** A payload named by the ledger has arrived and is durable. */
-  | { readonly type: 'payload-held'; readonly payload: Hash }
-  | { readonly type: 'payload-failed'; readonly payload: Hash; readonly reason: string }
+  'payload-held': { payload: Hash }
+  'payload-failed': { payload: Hash; reason: string }
   /** A snapshot is durable up to this entry. */
-  | { readonly type: 'snapshot-saved'; readonly index: Index; readonly term: Term }
+  'snapshot-saved': { index: Index; term: Term }
   /**
    * A contribution has arrived and was checked. `problem` says what is wrong with it; if it is null, the
    * payload is durable.
    */
-  | {
-      readonly type: 'contribution'
-      readonly from: PeerId
-      readonly manifest: Manifest
-      readonly problem: string | null
-      readonly sketch?: Float32Array
-    }
+  contribution: { from: PeerId; manifest: Manifest; problem: string | null; sketch?: Float32Array }
   /** A probe has ended. `gains` is null if the losses could not be measured. */
-  | { readonly type: 'probed'; readonly assignment: AssignmentId; readonly gains: Gains | null }
+  probed: { assignment: AssignmentId; gains: Gains | null }
   /** Some chunks of a contribution did not arrive by gossip. */
-  | { readonly type: 'contribution-incomplete'; readonly from: PeerId; readonly manifest: Manifest }
-  | { readonly type: 'pull-failed'; readonly manifest: Manifest; readonly reason: string }
+  'contribution-incomplete': { from: PeerId; manifest: Manifest }
+  'pull-failed': { manifest: Manifest; reason: string }
   /** An outer step has produced this version. */
-  | {
-      readonly type: 'outer-applied'
-      readonly outerStepMs?: number
-      readonly version: Version
-      readonly digest: Hash
-      readonly stateDigest: Hash
-    }
+  'outer-applied': { outerStepMs?: number; version: Version; digest: Hash; stateDigest: Hash }
   /** An outer step has failed. If `lasting` is set, it fails on every replica. Otherwise a retry may succeed. */
-  | {
-      readonly type: 'outer-failed'
-      readonly version: Version
-      readonly reason: string
-      readonly lasting: boolean
-    }
-  | {
-      readonly type: 'snapshot-installed'
-      readonly ledger: LedgerState
-      readonly digest: Hash
-      readonly stateDigest: Hash
-    }
-  | { readonly type: 'snapshot-failed'; readonly reason: string }
-  | {
-      readonly type: 'broadcast-made'
-      readonly term: Term
-      readonly version: Version
-      readonly made: BroadcastLink | { readonly problem: string }
-    }
-  | { readonly type: 'theta-ready'; readonly version: Version }
-  | { readonly type: 'theta-failed'; readonly version: Version; readonly reason: string }
-  | { readonly type: 'model-ready'; readonly version: Version }
-  | { readonly type: 'model-failed'; readonly version: Version; readonly reason: string }
+  'outer-failed': { version: Version; reason: string; lasting: boolean }
+  'snapshot-installed': { ledger: LedgerState; digest: Hash; stateDigest: Hash }
+  'snapshot-failed': { reason: string }
+  'broadcast-made': { term: Term; version: Version; made: BroadcastLink | { readonly problem: string } }
+  'theta-ready': { version: Version }
+  'theta-failed': { version: Version; reason: string }
+  'model-ready': { version: Version }
+  'model-failed': { version: Version; reason: string }
   /** The best version of a run that has ended is on disk, unless there is a `problem`. */
-  | { readonly type: 'best-kept'; readonly version: Version; readonly problem: string | null }
+  'best-kept': { version: Version; problem: string | null }
   /** The worker has taken one local step. */
-  | {
-      readonly type: 'stepped'
-      readonly assignment: AssignmentId
-      readonly step: number
-      readonly loss: number
-      readonly ms: number
-      readonly learningRate?: number
-      readonly gradientNorm?: number
-    }
+  stepped: {
+    assignment: AssignmentId
+    step: number
+    loss: number
+    ms: number
+    learningRate?: number
+    gradientNorm?: number
+  }
   /** A benchmark has measured how long a step with a whole batch takes. */
-  | { readonly type: 'steps-timed'; readonly ms: number }
-  | { readonly type: 'download-timed'; readonly from: PeerId; readonly ms: number }
+  'steps-timed': { ms: number }
+  'download-timed': { from: PeerId; ms: number }
   /** A round is finished and its contribution is durable. */
-  | { readonly type: 'trained'; readonly manifest: Manifest; readonly contributingMs?: number }
+  trained: { manifest: Manifest; contributingMs?: number }
   /** A team's average is encoded. If there was nothing to average, the manifest is the team head's own. */
-  | { readonly type: 'aggregated'; readonly manifest: Manifest }
+  aggregated: { manifest: Manifest }
   /** This peer has finished publishing its contribution, successfully or not. */
-  | { readonly type: 'contribution-published'; readonly assignment: AssignmentId }
-  | { readonly type: 'training-failed'; readonly assignment: AssignmentId; readonly reason: string }
+  'contribution-published': { assignment: AssignmentId }
+  'training-failed': { assignment: AssignmentId; reason: string }
   /** A round without a leader is finished. `copy` is the hash of the model's copy for the branch, if one was made. */
-  | {
-      readonly type: 'trained-apart'
-      readonly trained: TrainedApart
-      readonly loss: number
-      readonly copy: Hash | null
-    }
-  | { readonly type: 'copy-fetched'; readonly hash: Hash; readonly problem: string | null }
+  'trained-apart': { trained: TrainedApart; loss: number; copy: Hash | null }
+  'copy-fetched': { hash: Hash; problem: string | null }
   /** No merge would improve the run's model. */
-  | { readonly type: 'merge-declined'; readonly assignment: AssignmentId; readonly measured: MergeEvaluation }
-  | { readonly type: 'apart-failed'; readonly reason: string }
-  | {
-      readonly type: 'validated'
-      readonly version: Version
-      readonly loss: number
-      readonly accuracy?: number
-      readonly exact?: ExactMatch
-      readonly sources?: Readonly<Record<string, number>>
-    }
-  | { readonly type: 'validation-failed'; readonly version: Version; readonly reason: string }
+  'merge-declined': { assignment: AssignmentId; measured: MergeEvaluation }
+  'apart-failed': { reason: string }
+  validated: {
+    version: Version
+    loss: number
+    accuracy?: number
+    exact?: ExactMatch
+    sources?: Readonly<Record<string, number>>
+  }
+  'validation-failed': { version: Version; reason: string }
   /** This peer's addresses have changed. */
-  | { readonly type: 'moved'; readonly addresses: readonly string[] }
-  | { readonly type: 'pause-requested'; readonly paused: boolean | 'data' }
+  moved: { addresses: readonly string[] }
+  'pause-requested': { paused: boolean | 'data' }
   /** This peer is asked to stop. If `together` is set, its possible successors stop too, so it hands nothing over. */
-  | { readonly type: 'stop-requested'; readonly together: boolean; readonly reason?: string }
+  'stop-requested': { together: boolean; reason?: string }
   /** The user of the peer named `by` stops the run on all machines. */
-  | { readonly type: 'run-stop-requested'; readonly by: string }
+  'run-stop-requested': { by: string }
   /** This peer's user wants to revoke a peer, or an invitation with everyone who joined by it. */
-  | { readonly type: 'shut-out-requested'; readonly who: PeerId; readonly reason: string }
+  'shut-out-requested': { who: PeerId; reason: string }
   /** A machine wants to join with a ticket, here or at a member that has passed the request on. */
-  | { readonly type: 'ticket-shown'; readonly applicant: Applicant }
+  'ticket-shown': { applicant: Applicant }
+}
 
 /** What a replica must never forget: its term, its vote in that term, and the recovery generation. */
 export interface HardState {
@@ -191,194 +163,150 @@ export interface Outgoing {
 export type PeerEvent = NewEvent & { readonly at: number; readonly date: number }
 
 /** An action that the core asks the runtime to carry out. */
-export type Effect =
-  | { readonly type: 'send'; readonly to: PeerId; readonly message: Message }
-  | { readonly type: 'publish'; readonly topic: Topic; readonly message: Message }
-  | { readonly type: 'subscribe'; readonly topic: Topic }
-  | { readonly type: 'unsubscribe'; readonly topic: Topic }
+export type Effect = UnionOf<Effects>
+export type EffectOf<Type extends Effect['type']> = Extract<Effect, { type: Type }>
+
+interface Effects {
+  send: Outgoing
+  publish: { topic: Topic; message: Message }
+  subscribe: { topic: Topic }
+  unsubscribe: { topic: Topic }
   /** Dial a peer that this one has to reach, at its announced addresses. */
-  | { readonly type: 'call'; readonly peer: PeerId; readonly addresses: readonly string[] }
+  call: { peer: PeerId; addresses: readonly string[] }
   /** A peer or an invitation was revoked: disconnect the peers concerned and reject them from now on. */
-  | ({ readonly type: 'shut-out' } & Revocation)
+  'shut-out': Revocation
   /** Raise a `timer` event after `afterMs`, plus a random delay of up to `spreadMs`. */
-  | {
-      readonly type: 'set-timer'
-      readonly name: TimerName
-      readonly afterMs: number
-      readonly spreadMs?: number
-    }
-  | { readonly type: 'cancel-timer'; readonly name: TimerName }
+  'set-timer': { name: TimerName; afterMs: number; spreadMs?: number }
+  'cancel-timer': { name: TimerName }
   /**
    * Make this durable, in order with everything before it, then send `thenSend` and raise `persisted` for the
    * last entry. An entry whose index already exists replaces that entry and all later ones.
    */
-  | {
-      readonly type: 'persist'
-      readonly hard: HardState | null
-      readonly entries: readonly Entry[]
-      readonly thenSend: readonly Outgoing[]
-    }
+  persist: { hard: HardState | null; entries: readonly Entry[]; thenSend: readonly Outgoing[] }
   /** Pull a payload that the ledger names, verify it and make it durable. */
-  | {
-      readonly type: 'hold-payload'
-      readonly payload: Hash
-      readonly donors: readonly PeerId[]
-      /** Set to fetch it even while it is arriving by gossip. */
-      readonly atOnce?: true
-    }
+  'hold-payload': {
+    payload: Hash
+    donors: readonly PeerId[]
+    /** Set to fetch it even while it is arriving by gossip. */
+    atOnce?: true
+  }
   /** Delete payloads that no entry in the log needs, except for any that is being written again at this moment. */
-  | { readonly type: 'drop-payloads'; readonly payloads: readonly Hash[] }
+  'drop-payloads': { payloads: readonly Hash[] }
   /** Make the outer state of this version durable, together with the ledger state after `ledger.index`. */
-  | { readonly type: 'save-snapshot'; readonly version: Version; readonly ledger: LedgerState }
+  'save-snapshot': { version: Version; ledger: LedgerState }
   /** Delete the log and its snapshots, which contradict the run's history. They must not reappear after a restart. */
-  | { readonly type: 'forget-replica' }
+  'forget-replica': object
   /**
    * Durable snapshots cover the log up to this point, so drop that part. If the log has a different entry
    * there, or none, drop all of it.
    */
-  | { readonly type: 'compact'; readonly base: LogPoint }
+  compact: { base: LogPoint }
   /** Take the outer step of a committed entry. Its payload is local, or one of the donors has it. */
-  | {
-      readonly type: 'apply-outer'
-      readonly entry: ApplyEntry
-      /** Ledger state after that entry, to be stored in a snapshot of this version. */
-      readonly ledger: LedgerState
-      readonly version: Version
-      readonly donors: readonly PeerId[]
-    }
+  'apply-outer': {
+    entry: ApplyEntry
+    /** Ledger state after that entry, to be stored in a snapshot of this version. */
+    ledger: LedgerState
+    version: Version
+    donors: readonly PeerId[]
+  }
   /**
    * Fetch and install a snapshot. It must be refused if it ends before entry `least`, because it would lack entries
    * that this peer has acknowledged and since compacted.
    */
-  | {
-      readonly type: 'fetch-snapshot'
-      readonly version: Version
-      readonly stateDigest: Hash
-      readonly least: Index
-      readonly donors: readonly PeerId[]
-    }
+  'fetch-snapshot': { version: Version; stateDigest: Hash; least: Index; donors: readonly PeerId[] }
   /** Encode a delta from the broadcast `from` to the theta with this `digest`. If `from` is null, begin at theta. */
-  | {
-      readonly type: 'make-broadcast'
-      readonly term: Term
-      readonly version: Version
-      readonly digest: Hash
-      readonly from: Hash | 'zeros' | null
-      readonly codec: CodecName
-    }
+  'make-broadcast': {
+    term: Term
+    version: Version
+    digest: Hash
+    from: Hash | 'zeros' | null
+    codec: CodecName
+  }
   /** Fetch the version that a round starts from: its `broadcast` if that is available, or else the exact theta. */
-  | {
-      readonly type: 'fetch-theta'
-      readonly version: Version
-      readonly digest: Hash
-      readonly broadcast?: Broadcast
-      /** In a crowd or team, the workers to ask before the donors. This peer then also serves what it fetches. */
-      readonly neighbours?: readonly PeerId[]
-      /** Set in a team. The donors may be across the slow link, so they are asked only if the team head fails. */
-      readonly isFromHead?: true
-      readonly donors: readonly PeerId[]
-    }
+  'fetch-theta': {
+    version: Version
+    digest: Hash
+    broadcast?: Broadcast
+    /** In a crowd or team, the workers to ask before the donors. This peer then also serves what it fetches. */
+    neighbours?: readonly PeerId[]
+    /** Set in a team. The donors may be across the slow link, so they are asked only if the team head fails. */
+    isFromHead?: true
+    donors: readonly PeerId[]
+  }
   /** Fetch a version of the run's model to keep on disk. No round starts from it. */
-  | {
-      readonly type: 'fetch-model'
-      readonly version: Version
-      readonly digest: Hash
-      readonly donors: readonly PeerId[]
-    }
+  'fetch-model': { version: Version; digest: Hash; donors: readonly PeerId[] }
   /** Pull a contribution's payload from its worker, verify it and make it durable. */
-  | { readonly type: 'pull-contribution'; readonly from: PeerId; readonly manifest: Manifest }
+  'pull-contribution': { from: PeerId; manifest: Manifest }
   /**
    * Train from version `base`, minus the worker's own contributions in `without`, which `base` does not
    * include. Encode the result with `codec`.
    */
-  | {
-      readonly type: 'train'
-      readonly assignment: Assignment
-      readonly base: Version
-      readonly without: readonly AssignmentId[]
-      readonly codec: CodecName
-    }
+  train: { assignment: Assignment; base: Version; without: readonly AssignmentId[]; codec: CodecName }
   /** Train without a leader. */
-  | {
-      readonly type: 'train-apart'
-      /** Where to start, as for a regular round; null to continue from the previous round without a leader. */
-      readonly from: { readonly base: Version; readonly without: readonly AssignmentId[] } | null
-      readonly round: Omit<Round, 'theta'>
-      /** In a streamed dataset, where the worker's data goes on according to its own ledger. */
-      readonly place?: StreamPlace
-      /** What was trained without a leader before this round. */
-      readonly trained: TrainedApart
-      /** An average with another peer of the branch, to be applied before the first step. */
-      readonly mix: Mix | null
-      /** Whether to make a copy for the branch at the end, and the earlier copies that are still needed. */
-      readonly copy: boolean
-      readonly keep: readonly Hash[]
-    }
-  | { readonly type: 'fetch-copy'; readonly hash: Hash; readonly from: PeerId }
+  'train-apart': {
+    /** Where to start, as for a regular round; null to continue from the previous round without a leader. */
+    from: { readonly base: Version; readonly without: readonly AssignmentId[] } | null
+    round: Omit<Round, 'theta'>
+    /** In a streamed dataset, where the worker's data goes on according to its own ledger. */
+    place?: StreamPlace
+    /** What was trained without a leader before this round. */
+    trained: TrainedApart
+    /** An average with another peer of the branch, to be applied before the first step. */
+    mix: Mix | null
+    /** Whether to make a copy for the branch at the end, and the earlier copies that are still needed. */
+    copy: boolean
+    keep: readonly Hash[]
+  }
+  'fetch-copy': { hash: Hash; from: PeerId }
   /**
    * Compute the contribution that merges what the worker trained without a leader. `weight` is the weight of the
    * worker's model in an average with the run's.
    */
-  | {
-      readonly type: 'merge-apart'
-      readonly assignment: Assignment
-      readonly apart: Apart
-      readonly weight: number
-      /** False if the run already includes some of these steps, which a sum of both updates would count twice. */
-      readonly isNew: boolean
-      /** Whether the run ends within a few rounds. */
-      readonly isEnding: boolean
-      readonly speed: number
-    }
+  'merge-apart': {
+    assignment: Assignment
+    apart: Apart
+    weight: number
+    /** False if the run already includes some of these steps, which a sum of both updates would count twice. */
+    isNew: boolean
+    /** Whether the run ends within a few rounds. */
+    isEnding: boolean
+    speed: number
+  }
   /** Discard the model that was trained without a leader, as it no longer has to be merged. */
-  | { readonly type: 'forget-apart' }
-  | { readonly type: 'abort-training' }
+  'forget-apart': object
+  'abort-training': object
   /** End the round after the current step, and contribute what it has learned. */
-  | { readonly type: 'cut-round-short' }
+  'cut-round-short': object
   /** Time a few steps whose result is discarded. */
-  | { readonly type: 'time-steps'; readonly parameters: number; readonly batch?: BatchShare }
+  'time-steps': { parameters: number; batch?: BatchShare }
   /** Estimate how long a download of this size takes. */
-  | { readonly type: 'time-download'; readonly from: PeerId; readonly bytes: number }
+  'time-download': { from: PeerId; bytes: number }
   /** Fetch, check and average the contributions of a team. The first is this peer's own, whose codec is the default. */
-  | { readonly type: 'aggregate'; readonly parts: readonly ReadyPart[]; readonly codec?: CodecName }
+  aggregate: { parts: readonly ReadyPart[]; codec?: CodecName }
   /** Publish a finished contribution on the gradients topic of this peer's cluster. */
-  | { readonly type: 'publish-contribution'; readonly topic: Topic; readonly manifest: Manifest }
+  'publish-contribution': { topic: Topic; manifest: Manifest }
   /** The verdict on this peer's contribution is known, so its record is no longer needed. */
-  | {
-      readonly type: 'forget-contribution'
-      readonly assignment: AssignmentId
-      /** Null if the contribution was settled but this peer never learned how. */
-      readonly outcome: Verdict['kind'] | null
-    }
+  'forget-contribution': {
+    assignment: AssignmentId
+    /** Null if the contribution was settled but this peer never learned how. */
+    outcome: Verdict['kind'] | null
+  }
   /** Measure the validation loss of version `base`, and after a step along each of two contributions. */
-  | {
-      readonly type: 'probe'
-      readonly assignment: AssignmentId
-      readonly base: Version
-      readonly own: ProbeStep
-      readonly other: ProbeStep
-      readonly batches: number
-    }
+  probe: { assignment: AssignmentId; base: Version; own: ProbeStep; other: ProbeStep; batches: number }
   /** Keep the theta of this version, as a probe may have to start from it. */
-  | { readonly type: 'keep-for-probe'; readonly version: Version }
-  | { readonly type: 'validate'; readonly version: Version }
-  | { readonly type: 'checkpoint'; readonly version: Version; readonly loss: number | null }
+  'keep-for-probe': { version: Version }
+  validate: { version: Version }
+  checkpoint: { version: Version; loss: number | null }
   /** Keep this version on disk as the best one. */
-  | {
-      readonly type: 'keep-best'
-      readonly best: Candidate
-      readonly firstLoss: number | null
-      /** Set once the run has ended: fetch it from these peers if necessary, then raise `best-kept`. */
-      readonly donors: readonly PeerId[] | null
-    }
+  'keep-best': {
+    best: Candidate
+    firstLoss: number | null
+    /** Set once the run has ended: fetch it from these peers if necessary, then raise `best-kept`. */
+    donors: readonly PeerId[] | null
+  }
   /** Send this peer's final statistics to the leader. */
-  | { readonly type: 'say-farewell'; readonly to: PeerId }
-  | { readonly type: 'report'; readonly report: Report }
+  'say-farewell': { to: PeerId }
+  report: { report: Report }
   /** This peer's part in the run is over. */
-  | {
-      readonly type: 'end'
-      readonly outcome: 'finished' | 'failed' | 'stopped' | 'turned-away'
-      readonly reason: string
-    }
-
-export type EffectOf<Type extends Effect['type']> = Extract<Effect, { type: Type }>
+  end: { outcome: 'finished' | 'failed' | 'stopped' | 'turned-away'; reason: string }
+}

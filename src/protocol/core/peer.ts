@@ -4,13 +4,13 @@
 // effects in a `StepContext`. The core reads no clock and does no I/O, so the same code runs in real peers and in the
 // simulator. A crash loses the whole state; the peer then starts again from what its effects had made durable.
 
-import type { PeerId } from '../../base/ids.js'
+import type { PeerId, Version } from '../../base/ids.js'
 import { type RoundCosts, withMeasurement } from '../outer/round-costs.js'
 import { onCopyFetched } from './apart/branch.js'
 import { onApartFailed, onTrainedApart, restoreApart } from './apart/training.js'
 import { onMessage } from './dispatch.js'
 import { campaignSoon, onElectionDue } from './election.js'
-import type { Effect, HardState, Outgoing, PeerEvent, TimerName } from './events.js'
+import type { Effect, EventOf, HardState, Outgoing, PeerEvent, TimerName } from './events.js'
 import { reportDigestMismatch } from './following/agreement.js'
 import { dialKnownReplicas } from './following/dialing.js'
 import { onPayloadFailed, onPayloadHeld } from './following/following.js'
@@ -151,7 +151,7 @@ export function step(state: PeerState, event: PeerEvent): [PeerState, readonly E
   const ctx: StepContext = { state, effects: [], at: event.at, date: event.date }
   const committed = state.replica?.ledger.index ?? 0
   const outward: Effect[] = []
-  if (!state.ended) handleEvent(ctx, event)
+  if (!state.ended) (eventHandlers[event.type] as Handler<PeerEvent>)(ctx, event)
   deliverToSelf(ctx, outward)
   if (ctx.state.lead !== null && state.lead === null) {
     askToJoin(ctx)
@@ -188,133 +188,121 @@ function mergeWrites(effects: readonly Effect[]): readonly Effect[] {
   })
 }
 
-function handleEvent(ctx: StepContext, event: PeerEvent): void {
-  switch (event.type) {
-    case 'started':
-      return onStarted(ctx, event)
-    case 'message':
-      return onMessage(ctx, event.from, event.message)
-    case 'connected':
-      return onConnected(ctx, event.peer)
-    case 'disconnected':
-      return onDisconnected(ctx, event.peer)
-    case 'timer':
-      return onTimer(ctx, event.name)
-    case 'persisted':
-      noteDurable(ctx, event.index, event.term)
-      dropReplacedPayloads(ctx, event)
-      return advanceCommit(ctx)
-    case 'payload-held':
-      onPayloadHeld(ctx, event.payload)
-      // The entry that named the payload may have been discarded during the download.
-      return dropPayloads(ctx, [event.payload])
-    case 'payload-failed':
-      return onPayloadFailed(ctx, event.payload)
-    case 'snapshot-saved':
-      return onSnapshotSaved(ctx, { index: event.index, term: event.term })
-    case 'contribution':
-      return onContribution(ctx, event)
-    case 'probed':
-      onProbed(ctx, event)
-      return orderArrived(ctx)
-    case 'contribution-incomplete':
-      return onOffer(ctx, event.from, event.manifest)
-    case 'pull-failed':
-      return onPullEnded(ctx, event.manifest)
-    case 'outer-applied':
-      noteCost(ctx, 'outerStepMs', event.outerStepMs)
-      if (!onOuterApplied(ctx, event.version, event.digest, event.stateDigest)) return
-      announceVersion(ctx, event.version)
-      reportDigestMismatch(ctx, event.version)
-      forgetApplied(ctx, event.version)
-      saveIfBest(ctx, event.version)
-      startIfHeld(ctx)
-      validateIfDue(ctx)
-      return concludeIfReady(ctx)
-    case 'outer-failed':
-      if (event.lasting) return onVersionBroken(ctx, event.version, event.reason)
-      return onOuterFailed(ctx, event.version, event.reason)
-    case 'snapshot-installed':
-      return onSnapshotInstalled(ctx, event.ledger, event.digest, event.stateDigest)
-    case 'snapshot-failed':
-      return onSnapshotFailed(ctx, event.reason)
-    case 'broadcast-made':
-      onBroadcastMade(ctx, event)
-      return assignIfDue(ctx)
-    case 'theta-ready':
-      return onThetaReady(ctx, event.version)
-    case 'theta-failed':
-      return onThetaFailed(ctx, event.version, event.reason)
-    case 'model-ready':
-      onModelFetched(ctx, event.version, null)
-      return finishIfReady(ctx)
-    case 'model-failed':
-      onModelFetched(ctx, event.version, event.reason)
-      return finishIfReady(ctx)
-    case 'best-kept':
-      onBestStored(ctx, event.version, event.problem)
-      return afterSavingBest(ctx)
-    case 'stepped':
-      return onStepped(ctx, event)
-    case 'steps-timed':
-      return sendToLeader(ctx, { type: 'benchmarked', of: 'steps', ms: event.ms })
-    case 'download-timed':
-      if (event.from === ctx.state.leader)
-        return sendToLeader(ctx, { type: 'benchmarked', of: 'link', ms: event.ms })
-      onUploadTimed(ctx, event.from, event.ms)
-      return resplit(ctx)
-    case 'trained':
-      noteCost(ctx, 'contributingMs', event.contributingMs)
-      return onTrained(ctx, event.manifest)
-    case 'aggregated':
-      return onAggregated(ctx, event.manifest)
-    case 'contribution-published':
-      return onPublished(ctx, event.assignment)
-    case 'training-failed':
-      return onTrainingFailed(ctx, event.assignment, event.reason)
-    case 'trained-apart':
-      return onTrainedApart(ctx, event)
-    case 'copy-fetched':
-      return onCopyFetched(ctx, event.hash, event.problem)
-    case 'merge-declined':
-      return onMergeDeclined(ctx, event.assignment, event.measured)
-    case 'apart-failed':
-      return onApartFailed(ctx, event.reason)
-    case 'validated':
-      onValidated(ctx, event)
-      return afterValidation(ctx)
-    case 'validation-failed':
-      onValidationFailed(ctx, event.version, event.reason)
-      return afterValidation(ctx)
-    case 'moved':
-      return onAddressesChanged(ctx, event.addresses)
-    case 'pause-requested':
-      return onPauseRequested(ctx, event.paused)
-    case 'stop-requested':
-      return onStopRequested(ctx, event.together, event.reason)
-    case 'run-stop-requested':
-      return stopWithRun(ctx, event.by)
-    case 'ticket-shown':
-      return onTicketShown(ctx, event.applicant)
-    case 'shut-out-requested':
-      return onRevokeRequested(ctx, event.who, event.reason)
-    default:
-      return event satisfies never
-  }
+type Handler<Event> = (ctx: StepContext, event: Event) => void
+
+const eventHandlers: { readonly [Type in PeerEvent['type']]: Handler<EventOf<Type>> } = {
+  started: onStarted,
+  message: (ctx, { from, message }) => onMessage(ctx, from, message),
+  connected: (ctx, { peer }) => onConnected(ctx, peer),
+  disconnected: (ctx, { peer }) => onDisconnected(ctx, peer),
+  timer: (ctx, { name }) => timerHandlers[name](ctx),
+  persisted(ctx, durable) {
+    noteDurable(ctx, durable.index, durable.term)
+    dropReplacedPayloads(ctx, durable)
+    advanceCommit(ctx)
+  },
+  'payload-held'(ctx, { payload }) {
+    onPayloadHeld(ctx, payload)
+    // The entry that named the payload may have been discarded during the download.
+    dropPayloads(ctx, [payload])
+  },
+  'payload-failed': (ctx, { payload }) => onPayloadFailed(ctx, payload),
+  'snapshot-saved': (ctx, { index, term }) => onSnapshotSaved(ctx, { index, term }),
+  contribution: onContribution,
+  probed(ctx, event) {
+    onProbed(ctx, event)
+    orderArrived(ctx)
+  },
+  'contribution-incomplete': (ctx, { from, manifest }) => onOffer(ctx, from, manifest),
+  'pull-failed': (ctx, { manifest }) => onPullEnded(ctx, manifest),
+  'outer-applied'(ctx, { version, digest, stateDigest, outerStepMs }) {
+    noteCost(ctx, 'outerStepMs', outerStepMs)
+    if (!onOuterApplied(ctx, version, digest, stateDigest)) return
+    announceVersion(ctx)
+    reportDigestMismatch(ctx, version)
+    forgetApplied(ctx, version)
+    saveIfBest(ctx, version)
+    startIfHeld(ctx)
+    validateIfDue(ctx)
+    concludeIfReady(ctx)
+  },
+  'outer-failed': (ctx, { version, reason, lasting }) =>
+    lasting ? onVersionBroken(ctx, version, reason) : onOuterFailed(ctx, version, reason),
+  'snapshot-installed': onSnapshotInstalled,
+  'snapshot-failed': (ctx, { reason }) => onSnapshotFailed(ctx, reason),
+  'broadcast-made'(ctx, event) {
+    onBroadcastMade(ctx, event)
+    assignIfDue(ctx)
+  },
+  'theta-ready': (ctx, { version }) => onThetaReady(ctx, version),
+  'theta-failed': (ctx, { version, reason }) => onThetaFailed(ctx, version, reason),
+  'model-ready': (ctx, { version }) => onModelDownloadEnded(ctx, version, null),
+  'model-failed': (ctx, { version, reason }) => onModelDownloadEnded(ctx, version, reason),
+  'best-kept'(ctx, { version, problem }) {
+    onBestStored(ctx, version, problem)
+    afterSavingBest(ctx)
+  },
+  stepped: onStepped,
+  'steps-timed': (ctx, { ms }) => sendToLeader(ctx, { type: 'benchmarked', of: 'steps', ms }),
+  'download-timed'(ctx, { from, ms }) {
+    if (from === ctx.state.leader) return sendToLeader(ctx, { type: 'benchmarked', of: 'link', ms })
+    onUploadTimed(ctx, from, ms)
+    resplit(ctx)
+  },
+  trained(ctx, { manifest, contributingMs }) {
+    noteCost(ctx, 'contributingMs', contributingMs)
+    onTrained(ctx, manifest)
+  },
+  aggregated: (ctx, { manifest }) => onAggregated(ctx, manifest),
+  'contribution-published': (ctx, { assignment }) => onPublished(ctx, assignment),
+  'training-failed': (ctx, { assignment, reason }) => onTrainingFailed(ctx, assignment, reason),
+  'trained-apart': onTrainedApart,
+  'copy-fetched': (ctx, { hash, problem }) => onCopyFetched(ctx, hash, problem),
+  'merge-declined': (ctx, { assignment, measured }) => onMergeDeclined(ctx, assignment, measured),
+  'apart-failed': (ctx, { reason }) => onApartFailed(ctx, reason),
+  validated(ctx, event) {
+    onValidated(ctx, event)
+    afterValidation(ctx)
+  },
+  'validation-failed'(ctx, { version, reason }) {
+    onValidationFailed(ctx, version, reason)
+    afterValidation(ctx)
+  },
+  moved: (ctx, { addresses }) => onAddressesChanged(ctx, addresses),
+  'pause-requested': (ctx, { paused }) => onPauseRequested(ctx, paused),
+  'stop-requested': (ctx, { together, reason }) => onStopRequested(ctx, together, reason),
+  'run-stop-requested': (ctx, { by }) => stopWithRun(ctx, by),
+  'ticket-shown': (ctx, { applicant }) => onTicketShown(ctx, applicant),
+  'shut-out-requested': (ctx, { who, reason }) => onRevokeRequested(ctx, who, reason),
+}
+
+const timerHandlers: Readonly<Record<TimerName, (ctx: StepContext) => void>> = {
+  heartbeat(ctx) {
+    reportLatestLoss(ctx)
+    onHeartbeatTimer(ctx)
+  },
+  election: onElectionDue,
+  grace: onGraceOver,
+  gather: onGatherOver,
+  rejoin: onRejoinTimer,
+  reoffer: onReofferDue,
+  team: onTeamTimer,
+  'retry-apply': startNextOuterStep,
+  'time-limit': stopIfDue,
+  farewell: onFinishTimeout,
+  leaving: leave,
 }
 
 /** Resumes whatever waited for the download of the newest version, which has now succeeded or failed. */
-function finishIfReady(ctx: StepContext): void {
+function onModelDownloadEnded(ctx: StepContext, version: Version, problem: string | null): void {
+  onModelFetched(ctx, version, problem)
   validateIfDue(ctx)
   concludeIfReady(ctx)
   leaveIfFree(ctx)
 }
 
 /** A replica resumes from its disk and waits for a leader or starts an election. Every peer asks to join. */
-function onStarted(
-  ctx: StepContext,
-  { speed, holding, apart }: Extract<PeerEvent, { type: 'started' }>,
-): void {
+function onStarted(ctx: StepContext, { speed, holding, apart }: EventOf<'started'>): void {
   const { setup, replica } = ctx.state
   changeWorker(ctx, { speed })
   const beganAt = ctx.at - (replica?.ledger.elapsedMs ?? 0)
@@ -356,36 +344,6 @@ function onDisconnected(ctx: StepContext, peer: PeerId): void {
   if (peer !== ctx.state.leader) return leaveIfNoSuccessor(ctx)
   if (ctx.state.leaving) return leave(ctx)
   campaignSoon(ctx)
-}
-
-function onTimer(ctx: StepContext, name: TimerName): void {
-  switch (name) {
-    case 'heartbeat':
-      reportLatestLoss(ctx)
-      return onHeartbeatTimer(ctx)
-    case 'election':
-      return onElectionDue(ctx)
-    case 'grace':
-      return onGraceOver(ctx)
-    case 'gather':
-      return onGatherOver(ctx)
-    case 'rejoin':
-      return onRejoinTimer(ctx)
-    case 'reoffer':
-      return onReofferDue(ctx)
-    case 'team':
-      return onTeamTimer(ctx)
-    case 'retry-apply':
-      return startNextOuterStep(ctx)
-    case 'time-limit':
-      return stopIfDue(ctx)
-    case 'farewell':
-      return onFinishTimeout(ctx)
-    case 'leaving':
-      return leave(ctx)
-    default:
-      return name satisfies never
-  }
 }
 
 function noteCost(ctx: StepContext, cost: keyof RoundCosts, ms: number | undefined): void {

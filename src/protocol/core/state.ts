@@ -12,8 +12,7 @@ import type { MeasuredCosts } from '../outer/round-costs.js'
 import type { SiteDataset } from '../outer/site-shares.js'
 import type { EpochPlan } from '../recipe/epochs.js'
 import type { Splitting } from '../recipe/global-batch.js'
-import type { Plan } from '../swarmfile/plan-schema.js'
-import type { RunConfig } from '../swarmfile/run-schema.js'
+import type { ModelFacts } from '../recipe/plan.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
 import type { Revocation } from '../wire/fields.js'
 import type { WorkApart } from './apart/state.js'
@@ -29,7 +28,7 @@ import type { Address, LogPoint, Manifest } from './messages.js'
 export type Pause = boolean | 'data'
 
 /** The facts that a peer is given before its first event. Only its addresses change afterwards. */
-export interface PeerSetup {
+export interface PeerSetup extends ModelFacts {
   /** Set if the dataset is streamed. */
   readonly isStreamed?: boolean
   readonly self: {
@@ -46,7 +45,6 @@ export interface PeerSetup {
     /** The invitation with which the peer joined. Its limits may name the peer's site. */
     readonly through?: InvitationUsed | null
   }
-  readonly run: RunConfig
   /** The run's original stop rule. A stop rule in the ledger overrides it. */
   readonly stop: StopConfig
   /** Stop rule that this peer's user asks for; absent to keep the current one. */
@@ -62,8 +60,6 @@ export interface PeerSetup {
   readonly shardSizes: readonly number[]
   /** Total local steps scheduled per shard, T_i of Eq. 3. */
   readonly scheduleSteps: readonly number[]
-  /** The mean number of tokens that a local step reads. */
-  readonly tokensPerStep: number
   /** The tokens at step 0, if the steps of an earlier stage had another size. */
   readonly tokensFrom?: number
   /** The number of parameters to assume in time estimates, if a simulation uses a toy model in place of a large one. */
@@ -79,18 +75,6 @@ export interface PeerSetup {
   readonly validationSteps?: number
   /** How many usual steps the one with the longest conversation may take, if that is many. */
   readonly longestStep?: number
-  /** Number of parameters in the model. */
-  readonly parameters: number
-  /** True if the run started from a trained model. */
-  readonly isWarm?: boolean
-  /** Set if it goes on with that model's pretraining: the steps of this run's size that have been taken before. */
-  readonly priorSteps?: number
-  /** The kind of data that a trained model is fine-tuned on; absent if the model has nothing to forget. */
-  readonly newData?: 'answers' | 'text'
-  /** How much the base model's linear layers amplify a random input. It scales the learning rate of adapters. */
-  readonly weightGain?: number
-  /** The founder's plan for the learning rate. */
-  readonly plan?: Plan
   /** Set if the genesis has no plan, so that the run keeps the learning rate that it has. */
   readonly keepsRate?: boolean
   /** The length of an epoch and the automatic number of epochs; absent if the size of the dataset is unknown. */
@@ -161,12 +145,7 @@ export interface Replica extends Log {
   /** The digest of the whole outer state at version `applied`, including the optimizer's. */
   readonly stateDigest: Hash
   /** The latest versions computed here, oldest first. They serve to compare digests and to report validations. */
-  readonly computedVersions: readonly {
-    readonly version: Version
-    readonly digest: Hash
-    readonly stateDigest: Hash
-    readonly steps: number
-  }[]
+  readonly computedVersions: readonly (VersionDigests & { readonly steps: number })[]
   /** The committed outer steps that are still to be computed, in ledger order. */
   readonly queue: readonly OuterStep[]
   /** Whether the first step in `queue` is being computed. It stays in the queue until it is done. */
@@ -302,8 +281,8 @@ export interface Validation {
   readonly advice?: string
 }
 
-/** The digests of a version, as announced by its leader. */
-export interface AnnouncedVersion {
+/** The digests of a version's theta, and of its whole outer state. */
+export interface VersionDigests {
   readonly version: Version
   readonly digest: Hash
   readonly stateDigest: Hash
@@ -385,7 +364,7 @@ interface Training {
   readonly restored: readonly Manifest[]
   readonly validation: Validation
   /** Versions recently announced by the leader, oldest first. */
-  readonly announced: readonly AnnouncedVersion[]
+  readonly announced: readonly VersionDigests[]
   readonly newest: ModelDownload | null
   /** When the run began, by this peer's clock. Time without a leader counts too. */
   readonly beganAt: number
@@ -421,7 +400,7 @@ export interface PeerState extends Consensus, Membership, Training, Ending {
 }
 
 /** The leader's latest announcement of a version. */
-export function findAnnouncement({ announced }: PeerState, version: Version): AnnouncedVersion | undefined {
+export function findAnnouncement({ announced }: PeerState, version: Version): VersionDigests | undefined {
   return announced.findLast((one) => one.version === version)
 }
 

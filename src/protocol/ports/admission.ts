@@ -1,68 +1,23 @@
 // Admission to runs that are not open to everyone: what the network needs from the code that knows the run
 // and its members.
 import type { PeerId } from '../../base/ids.js'
-import type { TicketProblem } from '../core/ledger/tickets.js'
-import type { Chain } from '../wire/certificates.js'
-import type { Revocation } from '../wire/fields.js'
+import type {
+  Admission,
+  Credential,
+  Refusal,
+  TicketQuery,
+  TicketVerdict,
+} from '../wire/admission-handshake.js'
 
-/** Proves that a peer belongs to the run. */
-export interface Credential {
-  readonly chain: Chain
-  /**
-   * If the chain ends with an invitation: a signature with the invitation's key, valid for these two peers
-   * only.
-   */
-  readonly bearer: Uint8Array | null
-}
-
-export type Refusal =
-  /** A peer that proved nothing gets no further explanation. */
-  | { readonly kind: 'refused' }
-  /** The other peer has not entered a run itself yet; worth asking again. */
-  | { readonly kind: 'later' }
-  /** Sent only to peers that were invited; `now` is the clock of the refusing peer, in ms since 1970. */
-  | { readonly kind: 'expired'; readonly at: number; readonly now: number }
-  /** The credential is for another run of the same founder. */
-  | { readonly kind: 'out-of-scope' }
-  | { readonly kind: 'revoked'; readonly now: number }
-  | { readonly kind: 'used-up' }
-  /** A machine that came with the ticket, or signed it, was revoked. */
-  | { readonly kind: 'closed' }
-  /** No leader has decided about the ticket yet; worth asking again. */
-  | { readonly kind: 'unconfirmed' }
+export type { Admission, Credential, Refusal, TicketQuery, TicketVerdict }
 
 export const isTemporary = ({ kind }: Refusal): boolean => kind === 'later' || kind === 'unconfirmed'
-
-export type TicketVerdict = TicketProblem | 'confirmed' | 'unconfirmed'
-
-/** A ticket on its way to the leader. It is passed on with its proof, so that no member can make up a use. */
-export interface TicketQuery {
-  readonly holder: PeerId
-  readonly credential: Credential
-  /** Whether the holder only asks about the run, which takes no use of the ticket. */
-  readonly isVisit: boolean
-  /** The members that have passed it on, beginning with the one that it was shown to. */
-  readonly path: readonly PeerId[]
-}
 
 /** The admitted peers that are connected. */
 export interface ConnectedMembers {
   peers(): readonly PeerId[]
   /** Rejects if there is no answer. */
   ask(peer: PeerId, query: TicketQuery): Promise<TicketVerdict>
-}
-
-/** What an admitted peer is told. */
-export interface Admission {
-  readonly genesis: string
-  readonly leader: PeerId | null
-  readonly leaderAddresses: readonly string[]
-  /** Proves that the admitting peer is a member too. */
-  readonly credential: Credential
-  /** A new certificate chain for the admitted peer, if it came with an invitation or a longer chain. */
-  readonly membership: Chain | null
-  /** For a new machine, which serves its neighbours before the leader has welcomed it. */
-  readonly revoked?: readonly Revocation[]
 }
 
 /** A visitor may ask for the status and test its connection, but gets no certificate and no data. */

@@ -1,10 +1,10 @@
 // The port through which a peer communicates with others: control messages over direct streams, gossip on
 // topics, and bulk data by name. The sender is identified by the connection or by a signature.
 
-import type { Hash, PeerId, RunId, Version } from '../../base/ids.js'
+import type { Hash, PeerId, RunId } from '../../base/ids.js'
 import type { Address, Manifest, Message, Topic } from '../core/messages.js'
-import type { Cursor } from '../inner/token-stream.js'
 import type { LinkEnd } from '../swarmfile/link-queues.js'
+import type { BulkName, Hello, HelloAnswer } from '../wire/schemas.js'
 import type { StepMessage } from '../wire/shared-steps.js'
 import type { Refusal } from './admission.js'
 import type { HistoryAnswer, HistoryRequest, HistorySource } from './history.js'
@@ -12,29 +12,8 @@ import type { AddressSource, Attempt, PeerPath } from './paths.js'
 import type { Newcomer, Placement, PlacementSource, Referral } from './placement.js'
 import type { BriefRequest, PeerStatus, StatusSource } from './status.js'
 
-/** The first message on a new connection, before the peer knows the run or is known in it. */
-export interface Hello {
-  /** The run that the peer belongs to; null if it does not know yet. */
-  readonly run: RunId | null
-  /** Canonical JSON of the run configuration in the peer's swarm file; null if it has none. */
-  readonly config: string | null
-  readonly name: string
-}
-export type HelloAnswer =
-  | {
-      readonly accepted: true
-      readonly genesis: string
-      readonly leader: PeerId | null
-      readonly leaderAddresses: readonly string[]
-    }
-  | {
-      readonly accepted: false
-      readonly reason: string
-      /** Whether to try again later, because the other peer is not in a run itself yet. */
-      readonly later: boolean
-    }
-
-export const maxFillerBytes = 4 * 2 ** 20
+export { maxFillerBytes } from '../core/ledger/limits.js'
+export type { BulkName, Hello, HelloAnswer }
 
 export type JoinAnswer = HelloAnswer & {
   /** The protocol version of the peer that answered, if it differs. Joining is then impossible. */
@@ -42,36 +21,6 @@ export type JoinAnswer = HelloAnswer & {
   /** The kind of refusal, in a run that requires tickets. */
   readonly refusal?: Refusal['kind']
 }
-
-/** What can be fetched over a direct stream. */
-export type BulkName =
-  /** Parameters of a version: fp32, little-endian, flat. */
-  | { readonly kind: 'theta'; readonly version: Version }
-  /** A snapshot: the state of the ledger and the complete outer state at a version. */
-  | { readonly kind: 'snapshot'; readonly version: Version }
-  /** A snapshot without its vectors. */
-  | { readonly kind: 'header'; readonly version: Version }
-  /** What a team head's averages have not sent yet, in four bits. */
-  | { readonly kind: 'residual' }
-  /** A contribution's payload. */
-  | { readonly kind: 'payload'; readonly hash: Hash }
-  /** The run's corpus as 16-bit little-endian token ids, with the validation set at the end. */
-  | { readonly kind: 'corpus' }
-  /** The validation set of a streamed dataset, in the same format. */
-  | { readonly kind: 'held-out' }
-  /** The block of a streamed dataset that begins at this cursor, and the list of that dataset's files. */
-  | { readonly kind: 'block'; readonly shard: number; readonly cursor: Cursor }
-  | { readonly kind: 'file-list' }
-  /** The run's `tokenizer.json`, if its tokenizer is not built in. */
-  | { readonly kind: 'tokenizer' }
-  /** The list of an external model's tensors. */
-  | { readonly kind: 'tensors' }
-  /** This many zeros, for timing a link. */
-  | { readonly kind: 'filler'; readonly bytes: number }
-  /** The frozen weights under the run's adapters. */
-  | { readonly kind: 'base' }
-  /** The conversations that a peer's base wrote for replay. */
-  | { readonly kind: 'replay' }
 
 /** Content that a donor provides. It must not change during a transfer; the receiver would notice. */
 export interface BulkContent {

@@ -12,10 +12,11 @@ import { kindOf, reference } from './kinds.js'
 export interface ModelFacts {
   readonly run: RunConfig
   readonly parameters: number
+  /** The mean number of tokens that a local step reads. */
   readonly tokensPerStep: number
   /** Whether the run started from a trained model. */
   readonly isWarm?: boolean
-  /** Set if the run goes on with that model's pretraining, on the tokens that follow. */
+  /** Set if the run goes on with that model's pretraining: the steps of this run's size that have been taken before. */
   readonly priorSteps?: number
   /** The kind of data in a fine-tune. It is undefined if the initial model has no knowledge that it could forget. */
   readonly newData?: 'answers' | 'text'

@@ -95,28 +95,17 @@ function expectations(issue: z.core.$ZodIssue): readonly string[] {
   }
 }
 
-function kind(expected: string): string {
-  switch (expected) {
-    case 'int':
-      return 'a whole number'
-    case 'number':
-      return 'a number'
-    case 'string':
-      return 'text'
-    case 'boolean':
-      return 'true or false'
-    case 'array':
-      return 'a list'
-    case 'tuple':
-      return 'a list'
-    case 'object':
-      return 'a group of keys'
-    case 'record':
-      return 'a mapping of keys to values'
-    default:
-      return expected
-  }
+const kinds: Readonly<Record<string, string>> = {
+  int: 'a whole number',
+  number: 'a number',
+  string: 'text',
+  boolean: 'true or false',
+  array: 'a list',
+  tuple: 'a list',
+  object: 'a group of keys',
+  record: 'a mapping of keys to values',
 }
+const kind = (expected: string): string => kinds[expected] ?? expected
 
 const mustBe = (origin: string): string => (Object.hasOwn(units, origin) ? 'must have' : 'must be')
 

@@ -81,7 +81,7 @@ function readSweep(value: Values, written: Values, extraChecks: Checks): Read {
     return { file, config: sweepSchema.parse({}), problems: issues.flatMap(problemsOf) }
   }
   const config = withTimedBatches(parsed.data, file)
-  const own = sweepProblems(config, axesOf(written))
+  const own = [...sweepProblems(config, axesOf(written))]
   return { file, config, problems: own.length > 0 ? own : problemsOfAll(file, config, extraChecks) }
 }
 

@@ -4,7 +4,7 @@ import type { AssignmentId, Hash, PeerId, RunId } from '../../base/ids.js'
 
 /** The type of the values that a schema accepts, read-only at every depth. */
 export type Parsed<Schema> = DeepReadonly<z.output<Schema>>
-type DeepReadonly<T> = T extends string ? T : { readonly [Key in keyof T]: DeepReadonly<T[Key]> }
+type DeepReadonly<T> = T extends string | Uint8Array ? T : { readonly [Key in keyof T]: DeepReadonly<T[Key]> }
 
 /** Checks that a schema agrees with a type that a port or an algorithm declares: each is assignable to the other. */
 export const exactly =
@@ -28,6 +28,7 @@ export const name = z.string().min(1).max(64)
 export const whole = z.int().nonnegative()
 export const index = z.int().positive()
 export const speed = z.number().nonnegative()
+export const bytesSchema: z.ZodType<Uint8Array> = z.instanceof(Uint8Array)
 
 export const peerIdSchema = z
   .string()

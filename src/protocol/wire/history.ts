@@ -2,11 +2,19 @@
 
 import * as z from 'zod'
 import type { EventRecord } from '../core/reports.js'
-import type { HistoryAnswer, HistoryRequest } from '../ports/history.js'
 import type { RecordOf, RunRecord } from '../records.js'
 import { changeSchema } from '../swarmfile/genesis.js'
 import { stopSchema } from '../swarmfile/stop-schema.js'
-import { assignmentIdSchema, entryText, exactly, name, runIdSchema, speed, whole } from './fields.js'
+import {
+  assignmentIdSchema,
+  bytesSchema,
+  entryText,
+  name,
+  type Parsed,
+  runIdSchema,
+  speed,
+  whole,
+} from './fields.js'
 import { sitesTableFields } from './sites.js'
 import { clusterRowSchema, peerStatusSchema, tunedSchema } from './status.js'
 import { timeRowsSchema } from './time-spent.js'
@@ -18,15 +26,21 @@ export const PIECE_BYTES = 48 * 1024
 /** The time of a peer's start and a random number, so that sessions sort by age. */
 export const sessionSchema = z.string().regex(/^[0-9a-f]{20}$/)
 
-export const historyRequestSchema = exactly<HistoryRequest>()(
-  z.strictObject({ run: runIdSchema, sizes: z.record(sessionSchema, whole), follows: z.boolean() }),
-)
+export type HistoryRequest = Parsed<typeof historyRequestSchema>
+export const historyRequestSchema = z.strictObject({
+  run: runIdSchema,
+  /** The bytes that the sender has, by session. */
+  sizes: z.record(sessionSchema, whole),
+  /** Whether it relies on this donor for the end of the run. */
+  follows: z.boolean(),
+})
 
-export const historyAnswerSchema: z.ZodType<HistoryAnswer> = z.strictObject({
-  piece: z
-    .strictObject({ session: sessionSchema, offset: whole, deflated: z.instanceof(Uint8Array) })
-    .nullable(),
+export type HistoryAnswer = Parsed<typeof historyAnswerSchema>
+export const historyAnswerSchema = z.strictObject({
+  /** Null if the peer that asked lacks nothing. */
+  piece: z.strictObject({ session: sessionSchema, offset: whole, deflated: bytesSchema }).nullable(),
   hasMore: z.boolean(),
+  /** Whether the run has finished and nothing will be added. */
   isFinal: z.boolean(),
 })
 

@@ -45,6 +45,16 @@ describe('The norm check', () => {
     assert.equal(verdict(2, ledgerWithNorms({ [founder]: 2_000 })), null)
   })
 
+  it('ignores the old norms of workers on standby, unless a single worker would judge itself', () => {
+    const idle = ['a', 'b', 'c'] as PeerId[]
+    const withStandby = (norms: Readonly<Record<PeerId, number>>): LedgerState => ({
+      ...ledgerWithNorms({ ...Object.fromEntries(idle.map((id) => [id, 2])), ...norms }),
+      members: tableOf(idle.map((id) => [id, { batch: { share: 0 } } as Member])),
+    })
+    assert.equal(verdict(2_000, withStandby({ [founder]: 2_000, [other]: 2_000 })), null)
+    assert.notEqual(verdict(2_000, withStandby({ [founder]: 2_000 })), null)
+  })
+
   const fullSteps = moved(0).reach * Math.sqrt(setup.parameters)
 
   it('accepts any norm that an optimizer can produce if the only other worker sends tiny updates', () => {

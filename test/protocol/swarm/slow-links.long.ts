@@ -96,6 +96,17 @@ describe('Slow links between clusters', () => {
     assert.equal(appliedSince(swarm, 100_000).size, 4)
   })
 
+  it('are first measured when the last replica to join has the model, so that it starts in its team', async () => {
+    const devices = [...scattered(1, 1), { name: 'last', cluster: 'c0', secondsPerStep }]
+    const { swarm, entries } = swarmOn(20, devices)
+    for (const { name } of devices.slice(0, 2)) swarm.start(name)
+    await swarm.run(5_000)
+    swarm.start('last')
+    await swarm.run(10_000)
+    const first = entries('assign').filter(({ window }) => window === 1)
+    assert.deepEqual(first.map(({ assignment }) => assignment.team?.rounds.length ?? 0).sort(), [0, 0, 2])
+  })
+
   it('give a late cluster a replica before it trains, if the run is long enough', async () => {
     const devices = scattered(1, 1, 1, 1, 1)
     const { swarm, tuning, replicas } = swarmOn(0.6, devices, { startPeers: 4, stop: { minutes: 4 } })

@@ -17,7 +17,7 @@ import { ratesBetween } from '../../recipe/decay.js'
 import { innerRate, rateFactorOf } from '../../recipe/plan.js'
 import { runLengthInSteps } from '../../recipe/round-length.js'
 import { apartMs } from '../deadlines.js'
-import type { NewEvent } from '../events.js'
+import type { EventOf } from '../events.js'
 import { currentEpochPlan, currentStopRule, stopReason, timeLimitOf } from '../leading/stop.js'
 import { nextInterval, openAssignmentsOf, siteOf } from '../ledger/ledger.js'
 import { type Apart, stepsBeyond } from '../ledger/stints.js'
@@ -203,10 +203,7 @@ export function onRunFinished(ctx: StepContext, end: RunEnd): void {
   if (worker.apart.trained.steps > 0) warn(ctx, message)
 }
 
-export function onTrainedApart(
-  ctx: StepContext,
-  { trained, loss, copy }: Extract<NewEvent, { type: 'trained-apart' }>,
-): void {
+export function onTrainedApart(ctx: StepContext, { trained, loss, copy }: EventOf<'trained-apart'>): void {
   if (ctx.state.worker.apart?.phase !== 'training') return
   changeApart(ctx, { trained, phase: 'standing' })
   reportProgress(ctx, trained, loss)

@@ -25,9 +25,9 @@ function ownStateDigest({ state }: StepContext, version: Version): Hash | null {
 }
 
 /** Records the digests that the leader has announced for a version, and compares this replica's state with them. */
-export function onVersionAnnounced(ctx: StepContext, { version, digest, stateDigest }: VersionReady): void {
-  rememberAnnounced(ctx, version, digest, stateDigest)
-  reportDigestMismatch(ctx, version)
+export function onVersionAnnounced(ctx: StepContext, message: VersionReady): void {
+  rememberAnnounced(ctx, message)
+  reportDigestMismatch(ctx, message.version)
 }
 
 /** Sends a pulse at once if this replica's digest of a version differs from the leader's, so that an inquiry begins. */
@@ -43,7 +43,7 @@ export function reportDigestMismatch(ctx: StepContext, version: Version): void {
  * be wrong itself and would spread the error with its next snapshot. A plain worker cannot cause an inquiry.
  */
 export function compareWithMember(ctx: StepContext, from: PeerId, { held }: Pulse): void {
-  const { lead, generation, term } = ctx.state
+  const { lead } = ctx.state
   if (lead === null || held === null) return
   const mine = ownStateDigest(ctx, held.version)
   if (mine === null) return
@@ -54,13 +54,7 @@ export function compareWithMember(ctx: StepContext, from: PeerId, { held }: Puls
   const isFromVoter = voters(ctx).includes(from)
   if (!isFromVoter && lead.proposed.members.get(from)?.replica !== true) return
   if (!isFromVoter && lead.confirmedVersion !== null && held.version <= lead.confirmedVersion)
-    return send(ctx, from, {
-      type: 'heal',
-      epoch: generation,
-      term,
-      version: held.version,
-      stateDigest: mine,
-    })
+    return sendHeal(ctx, from, held.version, mine)
   if (isFromVoter && lead.inquiry?.version === held.version) return noteAnswer(ctx, from, held.stateDigest)
   // Only one inquiry runs at a time, and no rounds are assigned meanwhile.
   if (lead.inquiry !== null) return
@@ -119,13 +113,8 @@ export function repeatInquiry(ctx: StepContext): void {
 
 export function onWantDigest(ctx: StepContext, from: PeerId, version: Version): void {
   const { generation, term } = ctx.state
-  send(ctx, from, {
-    type: 'digest-of',
-    epoch: generation,
-    term,
-    version,
-    stateDigest: ownStateDigest(ctx, version),
-  })
+  const stateDigest = ownStateDigest(ctx, version)
+  send(ctx, from, { type: 'digest-of', epoch: generation, term, version, stateDigest })
 }
 
 export function onDigestOf(ctx: StepContext, from: PeerId, { version, stateDigest }: DigestOf): void {
@@ -162,12 +151,12 @@ function decideInquiry(ctx: StepContext): void {
 
 /** Makes every replica that answered with another digest than the majority's recover, including the leader. */
 function resolveInquiry(ctx: StepContext, inquiry: Inquiry, majorityDigest: Hash): void {
-  const { setup, generation, term } = ctx.state
+  const { setup } = ctx.state
   const { version, answers } = inquiry
   changeLead(ctx, { inquiry: null })
   for (const [peer, digest] of Object.entries(answers) as [PeerId, Hash | null][])
     if (digest !== null && digest !== majorityDigest && peer !== setup.self.id)
-      send(ctx, peer, { type: 'heal', epoch: generation, term, version, stateDigest: majorityDigest })
+      sendHeal(ctx, peer, version, majorityDigest)
   if (answers[setup.self.id] === majorityDigest) {
     changeLead(ctx, { confirmedVersion: version })
     return assignIfDue(ctx)
@@ -176,6 +165,9 @@ function resolveInquiry(ctx: StepContext, inquiry: Inquiry, majorityDigest: Hash
   stepDown(ctx, reason)
   recoverFromSnapshot(ctx, reason)
 }
+
+const sendHeal = (ctx: StepContext, to: PeerId, version: Version, stateDigest: Hash): void =>
+  send(ctx, to, { type: 'heal', epoch: ctx.state.generation, term: ctx.state.term, version, stateDigest })
 
 /** Recovers from a snapshot if this replica's state differs from the majority's, which has `stateDigest`. */
 export function onHeal(ctx: StepContext, version: Version, stateDigest: Hash): void {

@@ -1,23 +1,9 @@
 // Connects a peer to every replica, that is, to all peers that hold the outer state.
 
 import type { PeerId } from '../../../base/ids.js'
-import type { AdmitEntry } from '../ledger/entries.js'
-import type { Member } from '../ledger/ledger.js'
 import type { Address } from '../messages.js'
 import type { Replica } from '../state.js'
 import { emit, type StepContext } from '../step-context.js'
-
-type KnownPeer = Pick<Member, 'id' | 'addresses' | 'replica'>
-
-export function dialIfReplica(ctx: StepContext, { id, addresses, replica }: KnownPeer): void {
-  if (replica) dial(ctx, id, addresses)
-}
-
-export const admittedPeer = ({ peer: id, addresses, replica }: AdmitEntry): KnownPeer => ({
-  id,
-  addresses,
-  replica,
-})
 
 /** Dials the replicas named by another peer. */
 export function dialReplicas(ctx: StepContext, replicas: readonly Address[]): void {
@@ -26,12 +12,13 @@ export function dialReplicas(ctx: StepContext, replicas: readonly Address[]): vo
 
 /** Dials every replica named by the ledger, including entries that may not be committed. */
 export function dialKnownReplicas(ctx: StepContext, { ledger, log }: Replica): void {
-  for (const member of ledger.members.values()) dialIfReplica(ctx, member)
+  for (const { id, addresses, replica } of ledger.members.values()) if (replica) dial(ctx, id, addresses)
   for (const entry of log)
-    if (entry.kind === 'admit' && entry.index > ledger.index) dialIfReplica(ctx, admittedPeer(entry))
+    if (entry.kind === 'admit' && entry.index > ledger.index && entry.replica)
+      dial(ctx, entry.peer, entry.addresses)
 }
 
-function dial(ctx: StepContext, peer: PeerId, addresses: readonly string[]): void {
+export function dial(ctx: StepContext, peer: PeerId, addresses: readonly string[]): void {
   const { setup, connected } = ctx.state
   if (peer !== setup.self.id && !connected.includes(peer)) emit(ctx, { type: 'call', peer, addresses })
 }

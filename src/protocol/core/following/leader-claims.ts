@@ -101,15 +101,10 @@ function leaderProblem(
   if (generation < state.generation) return `generation ${generation} ended with a forced recovery`
   if (generation === state.generation && term < state.term)
     return `term ${term} is over; term ${state.term} has begun`
-  if (
-    generation === state.generation &&
-    term === state.term &&
-    state.leader !== null &&
-    state.leader !== from
-  )
-    return 'it is not the leader'
+  const isThisTerm = generation === state.generation && term === state.term
+  if (isThisTerm && state.leader !== null && state.leader !== from) return 'it is not the leader'
   if (!mayLead(ctx, from)) return 'it is not a voter'
-  const isForgotten = generation === state.generation && term === state.term && state.leader === null
+  const isForgotten = isThisTerm && state.leader === null
   return isForgotten && (loggedLeader(state) ?? from) !== from ? 'it is not the leader' : null
 }
 

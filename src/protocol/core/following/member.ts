@@ -8,10 +8,11 @@
 // vote, it starts over after a timeout. A voter's log may be needed, so it requires evidence first: a second member
 // that confirms the leader or, as a last resort, the leader's certificates.
 
-import type { Hash, PeerId, Version } from '../../../base/ids.js'
+import type { PeerId, Version } from '../../../base/ids.js'
 import { turnRequest } from '../apart/returning.js'
 import { onRunFinished, resetApartIfUnused, trainApartIfDue } from '../apart/training.js'
 import { beatsPerCrowdBeat, heartbeatMs, silenceMs } from '../deadlines.js'
+import type { EventOf } from '../events.js'
 import { beginFinish, concludeIfReady } from '../leading/conclusion.js'
 import { requestRevocation } from '../leading/membership/revoking.js'
 import { reportConnections } from '../leading/raft/connectivity.js'
@@ -161,11 +162,7 @@ export function onRedirect(
   if (finished !== undefined && mayLead(ctx, from)) onRunFinished(ctx, finished)
   const knowsSomebody = state.replica !== null || state.replicas.length > 0
   if (knowsSomebody && mayLead(ctx, from)) learnReplicas(ctx, replicas, leader !== null && term >= state.term)
-  else if (leader !== null && isVouchedFor(ctx, leader, from))
-    learnReplicas(
-      ctx,
-      replicas.filter(({ peer }) => peer === leader),
-    )
+  else if (leader !== null && isVouchedFor(ctx, leader, from)) learnReplicas(ctx, only(leader, replicas))
   const isNewLeader = leader !== null && leader !== state.leader && term >= state.term
   if (!isNewLeader || leader === state.setup.self.id || leader === from) return
   // Many peers may name the same leader, which is asked only once until the rejoin timer runs again.
@@ -213,11 +210,10 @@ export function trustIfCertified(
     revocationOf(ledger, from, through) !== undefined
   )
     return
-  learnReplicas(
-    ctx,
-    replicas.filter(({ peer }) => peer === from),
-  )
+  learnReplicas(ctx, only(from, replicas))
 }
+
+const only = (id: PeerId, replicas: readonly Address[]) => replicas.filter(({ peer }) => peer === id)
 
 /** The ledger state after the whole log, including entries that are not known to be committed, as after a restart. */
 export const ledgerWithUncommitted = (replica: Replica): LedgerState =>
@@ -322,14 +318,10 @@ export function onEntriesAppended(ctx: StepContext, from: PeerId, append: Append
   handleCommittedEntries(ctx, onAppend(ctx, from, append))
 }
 
-export function onSnapshotInstalled(
-  ctx: StepContext,
-  ledger: LedgerState,
-  digest: Hash,
-  stateDigest: Hash,
-): void {
+export function onSnapshotInstalled(ctx: StepContext, snapshot: EventOf<'snapshot-installed'>): void {
+  const { ledger } = snapshot
   if (!ctx.state.installing) return
-  installSnapshot(ctx, ledger, digest, stateDigest)
+  installSnapshot(ctx, snapshot)
   shutOut(ctx, revocationsIn(ledger))
   reportLogEnd(ctx)
   persistTerm(ctx)

@@ -25,10 +25,16 @@ export function announceFinalModel(ctx: StepContext, to: PeerId): void {
  * does not wait for a version still being computed.
  */
 export function announceCurrentModel(ctx: StepContext, to: PeerId): void {
-  const { lead, replica, generation } = ctx.state
-  if (lead === null || replica === null || lead.proposed.members.get(to)?.replica === true) return
+  const { lead } = ctx.state
+  const message = versionMessage(ctx.state)
+  if (message !== null && lead?.proposed.members.get(to)?.replica !== true) send(ctx, to, message)
+}
+
+/** Announces the newest version that this peer holds; null unless it leads. */
+export function versionMessage({ lead, replica, generation }: PeerState): VersionReady | null {
+  if (lead === null || replica === null) return null
   const { applied: version, digest, stateDigest } = replica
-  send(ctx, to, { type: 'version', epoch: generation, term: lead.term, version, digest, stateDigest })
+  return { type: 'version', epoch: generation, term: lead.term, version, digest, stateDigest }
 }
 
 /**

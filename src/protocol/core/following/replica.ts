@@ -9,11 +9,12 @@
 
 import { type AssignmentId, type Hash, indexOf, type Version } from '../../../base/ids.js'
 import { tableOf } from '../../../base/table.js'
+import type { EventOf } from '../events.js'
 import { applyEntry } from '../ledger/apply-entry.js'
 import { type Entry, payloadsOf, type Verdict, verdictsOf } from '../ledger/entries.js'
 import { type LedgerState, presentMembers } from '../ledger/ledger.js'
 import { compacted, configurationOf, entriesFrom, lastPoint, termAt } from '../ledger/log.js'
-import type { LogPoint } from '../messages.js'
+import type { LogPoint, VersionReady } from '../messages.js'
 import {
   type DurableState,
   findAnnouncement,
@@ -33,12 +34,12 @@ import {
 } from '../step-context.js'
 import { validateFinishedVersion } from '../validation/measuring.js'
 import { isNeededToCatchUp, isWorthSaving } from './catching-up.js'
-import { admittedPeer, dialIfReplica, dialKnownReplicas } from './dialing.js'
+import { dial, dialKnownReplicas } from './dialing.js'
 import { donorsOf } from './donors.js'
 import { dropPayloads } from './payloads.js'
 import { saveIfBest } from './saving-best.js'
 import { reportTuned } from './tuned.js'
-import { dropRound } from './worker.js'
+import { dropRound, scheduleRejoin } from './worker.js'
 
 /** The number of announced and of computed digests that are kept for comparison. A replica rarely lags further. */
 const digestsKept = 64
@@ -58,7 +59,8 @@ export const entriesPerSnapshot = 1_000
  * Creates a replica from what was on disk, or from the initial state of a run. It is not yet known which of
  * the entries are committed.
  */
-export function createReplica({ ledger, digest, stateDigest, base, log, payloads }: DurableState): Replica {
+export function createReplica(held: Omit<DurableState, 'hard'>): Replica {
+  const { ledger, digest, stateDigest, base, log, payloads } = held
   const point: LogPoint = { index: ledger.index, term: ledger.term }
   // If the snapshot is ahead of the log, the log is of no use.
   const continues = termAt({ base, log }, point.index) === point.term
@@ -93,14 +95,13 @@ export function commitToReplica(ctx: StepContext, entry: Entry): void {
   const ledger = applyEntry(replica.ledger, entry)
   changeReplica(ctx, { ledger })
   for (const verdict of verdictsOf(entry)) settleArrival(ctx, verdict)
-  if (entry.kind === 'admit') dialIfReplica(ctx, admittedPeer(entry))
+  if (entry.kind === 'admit' && entry.replica) dial(ctx, entry.peer, entry.addresses)
   if (entry.kind === 'limit') reportStopRule(ctx, ledger)
   if (entry.kind === 'validate') saveIfBest(ctx, entry.version)
   if (entry.kind === 'no-op' && replica.ledger.finished !== null) validateFinishedVersion(ctx)
   if (entry.kind === 'tune') reportTuned(ctx)
-  if (entry.kind === 'apply' && entry.apart !== undefined)
-    changeReplica(ctx, { lastMergeVersion: entry.version })
   if (entry.kind === 'apply') {
+    if (entry.apart !== undefined) changeReplica(ctx, { lastMergeVersion: entry.version })
     changeReplica(ctx, { queue: [...replica.queue, { entry, ledger }] })
     // A crowd's contributions to one round are committed together, so one queued step per member is normal.
     if (ctx.state.lead === null && replica.queue.length >= Math.max(maxQueued, presentMembers(ledger).length))
@@ -218,16 +219,12 @@ export function onSnapshotSaved(ctx: StepContext, point: LogPoint): void {
  * Installs a fetched snapshot. Log entries after it are kept, as a majority may depend on them. A log that
  * ends before the snapshot is replaced.
  */
-export function installSnapshot(
-  ctx: StepContext,
-  ledger: LedgerState,
-  digest: Hash,
-  stateDigest: Hash,
-): void {
+export function installSnapshot(ctx: StepContext, snapshot: EventOf<'snapshot-installed'>): void {
+  const { ledger, digest, stateDigest } = snapshot
   const { replica } = ctx.state
   const point: LogPoint = { index: ledger.index, term: ledger.term }
   const continues = replica !== null && termAt(replica, point.index) === point.term
-  const held = { hard: unknownHardState, ledger, digest, stateDigest, base: point, log: [], payloads: [] }
+  const held = { ledger, digest, stateDigest, base: point, log: [], payloads: [] }
   change(ctx, { installing: false })
   if (!continues) {
     const { payloads, arrived } = replica ?? createReplica(held)
@@ -249,11 +246,8 @@ export function installSnapshot(
   report(ctx, { type: 'digest', version: ledger.version, digest, stateDigest })
 }
 
-/** A placeholder, as a snapshot has no term or vote. `createReplica` ignores it, so the peer keeps its own. */
-const unknownHardState: DurableState['hard'] = { term: 0, vote: null, epoch: 0 }
-
 /** Records the digests that the leader announced for a version. */
-export function rememberAnnounced(ctx: StepContext, version: Version, digest: Hash, stateDigest: Hash): void {
+export function rememberAnnounced(ctx: StepContext, { version, digest, stateDigest }: VersionReady): void {
   const { announced } = ctx.state
   if (findAnnouncement(ctx.state, version)?.stateDigest === stateDigest) return
   change(ctx, { announced: [...announced, { version, digest, stateDigest }].slice(-digestsKept) })
@@ -269,7 +263,7 @@ export function startNextOuterStep(ctx: StepContext): void {
   if (next === undefined) return
   changeReplica(ctx, { isApplying: true })
   const { entry, ledger } = next
-  const donors = donorsOf(ctx, entry.kind === 'apply' ? entry.worker : null)
+  const donors = donorsOf(ctx, entry.worker)
   emit(ctx, { type: 'apply-outer', entry, ledger, version: ledger.version, donors })
 }
 
@@ -292,8 +286,7 @@ export function recoverFromSnapshot(ctx: StepContext, reason: string): void {
   refuse(ctx, 'own outer state', null, `${reason}; recovering from the leader's snapshot`)
   dropRound(ctx)
   changeReplica(ctx, { healing: reason, isApplying: false })
-  change(ctx, { joined: false })
-  emit(ctx, { type: 'set-timer', name: 'rejoin', afterMs: 0 })
+  scheduleRejoin(ctx)
 }
 
 /** Deletes this replica's log and snapshots, which may contradict the run's history, and joins again from scratch. */
@@ -306,9 +299,9 @@ export function abandonReplica(ctx: StepContext, reason: string, isSuperseded = 
     isSuperseded ? { isSuperseded } : {},
   )
   dropRound(ctx)
-  change(ctx, { replica: null, installing: false, joined: false })
+  change(ctx, { replica: null, installing: false })
   emit(ctx, { type: 'forget-replica' })
-  emit(ctx, { type: 'set-timer', name: 'rejoin', afterMs: 0 })
+  scheduleRejoin(ctx)
 }
 
 export const logEnd = ({ replica }: PeerState): LogPoint | null =>

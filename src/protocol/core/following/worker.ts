@@ -20,7 +20,7 @@ import {
   turnRequest,
 } from '../apart/returning.js'
 import { pauseApart } from '../apart/training.js'
-import type { NewEvent } from '../events.js'
+import type { EventOf } from '../events.js'
 import type { Assignment, Entry, Verdict } from '../ledger/entries.js'
 import { verdictsOf } from '../ledger/entries.js'
 import { isCutShort, type LedgerState } from '../ledger/ledger.js'
@@ -275,7 +275,7 @@ export function onMergeDeclined(ctx: StepContext, id: AssignmentId, measured: Me
   giveUp(ctx, id, "the run's model is better")
 }
 
-export function onStepped(ctx: StepContext, stepped: Extract<NewEvent, { type: 'stepped' }>): void {
+export function onStepped(ctx: StepContext, stepped: EventOf<'stepped'>): void {
   const { assignment: id, step, loss, ms, learningRate, gradientNorm } = stepped
   const { now } = ctx.state.worker
   if (now.phase !== 'training' || now.assignment.id !== id) return
@@ -379,7 +379,7 @@ function rejoin(ctx: StepContext, reason: string): void {
   scheduleRejoin(ctx)
 }
 
-function scheduleRejoin(ctx: StepContext): void {
+export function scheduleRejoin(ctx: StepContext): void {
   change(ctx, { joined: false })
   emit(ctx, { type: 'set-timer', name: 'rejoin', afterMs: 0 })
 }

@@ -13,7 +13,7 @@ import { tableOf } from '../../../base/table.js'
 import { queueMergeTurn } from '../apart/merge-turns.js'
 import { gatherMs, heartbeatMs } from '../deadlines.js'
 import { compareWithMember } from '../following/agreement.js'
-import { announceCurrentModel } from '../following/newest.js'
+import { announceCurrentModel, versionMessage } from '../following/newest.js'
 import { offerSoon } from '../following/offering.js'
 import { commitToReplica, rememberAnnounced } from '../following/replica.js'
 import { workerOnEntry } from '../following/worker.js'
@@ -239,21 +239,12 @@ export function onLeave(ctx: StepContext, from: PeerId, reason: string): void {
 }
 
 /** Publishes the digests of a version after the leader's outer step, and continues the work that waited for it. */
-export function announceVersion(ctx: StepContext, version: Version): void {
-  const { lead, replica, generation } = ctx.state
-  if (lead === null || replica === null) return
-  const { digest, stateDigest } = replica
-  rememberAnnounced(ctx, version, digest, stateDigest)
-  const message = {
-    type: 'version',
-    epoch: generation,
-    term: lead.term,
-    version,
-    digest,
-    stateDigest,
-  } as const
+export function announceVersion(ctx: StepContext): void {
+  const message = versionMessage(ctx.state)
+  if (message === null) return
+  rememberAnnounced(ctx, message)
   emit(ctx, { type: 'publish', topic: { kind: 'ledger' }, message })
-  checkpointIfDue(ctx, version)
+  checkpointIfDue(ctx, message.version)
   assignIfDue(ctx)
   assignAhead(ctx)
 }

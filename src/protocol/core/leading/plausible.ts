@@ -5,12 +5,12 @@
 // are compared by their reach, which is the sum of the learning rates of their steps.
 
 import type { PeerId } from '../../../base/ids.js'
-import { median } from '../../../base/statistics.js'
+import { median, toTwoDigits } from '../../../base/statistics.js'
 import { rateAt } from '../../inner/learning-rate.js'
 import { isLoop } from '../../swarmfile/external.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import type { Assignment } from '../ledger/entries.js'
-import type { LedgerState } from '../ledger/ledger.js'
+import { type LedgerState, standsBy } from '../ledger/ledger.js'
 import type { UpdateSize } from '../ledger/manifest.js'
 import type { PeerSetup } from '../state.js'
 
@@ -48,17 +48,17 @@ export function normProblem(
   if (norm <= allowedFactor(run, hasEnoughWorkers) * reach * Math.sqrt(parameters)) return null
   const knowsRates = inner.method !== 'gradient' && !isLoop(run)
   const own = knowsRates || hasEnoughWorkers ? 0 : typicalNorm(reach, trustedHistory(worker, ledger))
-  const usual = Math.max(own, typicalNorm(reach, moved))
+  const usual = Math.max(own, typicalNorm(reach, comparableHistory(ledger)))
   if (usual > 0)
     return norm <= MAX_FACTOR * usual
       ? null
-      : `it moves the parameters ${twoDigits(norm / usual)} times as far as usual`
+      : `it moves the parameters ${toTwoDigits(norm / usual)} times as far as usual`
   if (!knowsRates) return null
   // In one step, AdamW moves no parameter by much more than the learning rate.
   const peak = tuned?.tuning.innerRate ?? inner.learningRate
   return norm <= MAX_FACTOR * peak * steps * Math.sqrt(parameters)
     ? null
-    : `it moves the parameters by ${twoDigits(norm)}, farther than its steps could`
+    : `it moves the parameters by ${toTwoDigits(norm)}, farther than its steps could`
 }
 
 /**
@@ -89,20 +89,27 @@ function trustedHistory(worker: PeerId, { members, moved = [] }: LedgerState): t
 }
 
 /**
+ * The recent norms without those of workers on standby, which may date from the warm-up and would outvote the others.
+ * They stay if no two other workers can be compared.
+ */
+function comparableHistory({ members, moved = [] }: LedgerState): typeof moved {
+  const current = moved.filter(({ worker }) => {
+    const member = members.get(worker)
+    return member === undefined || !standsBy(member)
+  })
+  return current.some(({ worker }) => worker !== current[0].worker) ? current : moved
+}
+
+/**
  * The typical norm of a round with this reach, or 0 if there is no history. It is the median over workers of each
  * worker's own median, so that a fast worker counts no more than the others. With an even number of workers, the lower
  * middle value is used.
  */
 function typicalNorm(reach: number, moved: NonNullable<LedgerState['moved']>): number {
-  const own = new Map<string, number[]>()
-  for (const one of moved) {
-    if (one.reach === 0) continue
-    // Norms are only scaled up: twice the steps give at most twice the norm, but half the steps may give the same norm.
-    const scaledNorm = one.norm * Math.max(1, reach / one.reach)
-    own.set(one.worker, [...(own.get(one.worker) ?? []), scaledNorm])
-  }
-  const medians = [...own.values()].map(median).sort((a, b) => a - b)
+  // Norms are only scaled up: twice the steps give at most twice the norm, but half the steps may give the same norm.
+  const scaledNorm = (one: UpdateSize) => one.norm * Math.max(1, reach / one.reach)
+  const known = moved.filter((one) => one.reach !== 0)
+  const byWorker = Map.groupBy(known, ({ worker }) => worker)
+  const medians = [...byWorker.values()].map((own) => median(own.map(scaledNorm))).sort((a, b) => a - b)
   return medians[(medians.length - 1) >> 1] ?? 0
 }
-
-const twoDigits = (value: number): string => String(Number(value.toPrecision(2)))

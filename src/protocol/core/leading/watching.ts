@@ -28,7 +28,7 @@ import {
 } from '../../outer/harm.js'
 import { cosine } from '../../vectors/sketch.js'
 import { lateBeatMs } from '../deadlines.js'
-import type { NewEvent } from '../events.js'
+import type { EventOf } from '../events.js'
 import type { Finding, LeaderState, SketchedContribution, WatchState } from '../leader-state.js'
 import { memberOf } from '../ledger/ledger.js'
 import { partsOf } from '../ledger/manifest.js'
@@ -202,10 +202,7 @@ function hasTimeToWait(lead: LeaderState, { assignment }: Manifest, at: number):
 }
 
 /** Records the result of a probe. A probe that could not be run does not count against the worker. */
-export function onProbed(
-  ctx: StepContext,
-  { assignment, gains }: Extract<NewEvent, { type: 'probed' }>,
-): void {
+export function onProbed(ctx: StepContext, { assignment, gains }: EventOf<'probed'>): void {
   const { probe, spentMs = 0 } = ctx.state.lead?.watch ?? {}
   if (probe?.assignment !== assignment) return
   const refusals = ctx.state.lead?.proposed.members.get(probe.worker)?.refusals ?? 0

@@ -254,7 +254,10 @@ function withoutAhead(state: LedgerState, { worker }: Assignment): LedgerState {
 }
 
 function applyContribution(before: LedgerState, entry: EntryOf<'apply'>): LedgerState {
-  checkVersion(before, entry)
+  if (entry.version !== before.version + 1)
+    throw new Error(
+      `Ledger entry ${entry.index} produces version ${entry.version}, but the current version is ${before.version}.`,
+    )
   let state = withInheritedSteps(before, entry)
   for (const one of [entry, ...(entry.parts ?? []).map((part) => ({ ...entry, ...part }))]) {
     const credited = creditRound(withMergedSteps(withSiteSteps(withUpdateNorm(state, one), one), one), one)
@@ -357,14 +360,6 @@ function withStreamedStint(state: LedgerState, stint: Stint): LedgerState {
   if (index === undefined || steps === 0) return state
   const shard = state.shards[index]
   return withShard(state, shard, withoutData(shard, truncateIntervals(freeIntervals(shard), steps)))
-}
-
-function checkVersion(state: LedgerState, entry: EntryOf<'apply'>): void {
-  const expected = state.version + 1
-  if (entry.version === expected) return
-  throw new Error(
-    `Ledger entry ${entry.index} produces version ${entry.version}, but the current version is ${state.version}.`,
-  )
 }
 
 function requireOpenRound({ open }: LedgerState, id: AssignmentId): Assignment {

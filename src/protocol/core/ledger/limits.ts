@@ -11,3 +11,6 @@ export const maxTeam = 16
 
 /** The maximum number of returned intervals in one round. A round returns fewer, so they do not pile up. */
 export const maxReturnedIntervals = 6
+
+/** The maximum size of a download that times a link. */
+export const maxFillerBytes = 4 * 2 ** 20

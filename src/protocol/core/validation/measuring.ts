@@ -8,7 +8,7 @@ import { isLoop } from '../../swarmfile/external.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { tokensAfter } from '../../swarmfile/schedule.js'
-import type { NewEvent } from '../events.js'
+import type { EventOf } from '../events.js'
 import { presentWorkers } from '../ledger/ledger.js'
 import type { Validated } from '../messages.js'
 import type { Report } from '../reports.js'
@@ -149,7 +149,7 @@ export function validateFinishedVersion(ctx: StepContext): void {
 }
 
 /** Records a loss that this peer has measured, and sends it to the leader. On the common set, it is the run's loss. */
-export function onValidated(ctx: StepContext, event: Extract<NewEvent, { type: 'validated' }>): void {
+export function onValidated(ctx: StepContext, event: EventOf<'validated'>): void {
   const { version, loss, accuracy, exact, sources } = event
   const record = lossReport(ctx.state, version, loss)
   const own = ctx.state.setup.self.siteDataset && { own: { version, loss } }

@@ -81,49 +81,43 @@ function headsProblem(choice: ModelChoice): string | null {
 const isPreset = (preset: string): preset is keyof typeof gptPresets => Object.hasOwn(gptPresets, preset)
 
 /** Each outer optimizer checks its own options. */
-function outer(file: Unvalidated): readonly Problem[] {
+function* outer(file: Unvalidated): Iterable<Problem> {
   const { inner, outer } = group(file.run)
   const isScheduled = group(inner).method === 'gradient'
   const raw = isScheduled ? { learningRate: 1, ...group(outer) } : outer
   const options = outerSchema.safeParse(raw ?? {}).data
-  if (options === undefined) return []
+  if (options === undefined) return
   const { method, formulas } = options
   if (method === byFormulas && formulas === undefined)
-    return [
-      about(
-        'run.outer.method',
-        'is formulas, but there are none; set run.outer.formulas.step, as in "theta = theta - lr * g"',
-      ),
-    ]
+    return yield about(
+      'run.outer.method',
+      'is formulas, but there are none; set run.outer.formulas.step, as in "theta = theta - lr * g"',
+    )
   if (method !== byFormulas && formulas !== undefined)
-    return [
-      about(
-        'run.outer.formulas',
-        `does not apply to the method ${method}; set run.outer.method: formulas, or remove it`,
-      ),
-    ]
+    return yield about(
+      'run.outer.formulas',
+      `does not apply to the method ${method}; set run.outer.method: formulas, or remove it`,
+    )
   if (method !== byFormulas && !outerOptimizerNames.includes(method)) {
     const near = nearest(method, [...outerOptimizerNames, byFormulas])
     const hint =
       near === null
         ? '; for your own, set it to formulas and write them in run.outer.formulas'
         : ` (did you mean ${near}?)`
-    return [
-      about('run.outer.method', `must be one of ${outerOptimizerNames.join(', ')}, not "${method}"${hint}`),
-    ]
+    return yield about(
+      'run.outer.method',
+      `must be one of ${outerOptimizerNames.join(', ')}, not "${method}"${hint}`,
+    )
   }
   const { check, needs } = optimizerIn(options)
-  const missing = needs.filter((key) => group(raw)[key] === undefined)
-  const problem = check(options)
-  return [
-    ...missing.map((key) =>
-      about(
+  for (const key of needs)
+    if (group(raw)[key] === undefined)
+      yield about(
         `run.outer.${key}`,
         `is missing: the default of ${options[key]} does not suit ${method}; set a value`,
-      ),
-    ),
-    ...(problem === null ? [] : [{ path: ['run', 'outer'], text: `run.outer: ${problem}` }]),
-  ]
+      )
+  const problem = check(options)
+  if (problem !== null) yield { path: ['run', 'outer'], text: `run.outer: ${problem}` }
 }
 
 function compression(file: Unvalidated): readonly Problem[] {

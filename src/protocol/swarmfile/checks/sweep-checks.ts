@@ -19,58 +19,36 @@ import {
  *
  * @param written the axes and values in the file, before `--set` may have removed some
  */
-export function sweepProblems(config: SweepConfig, written: Values): readonly Problem[] {
+export function* sweepProblems(config: SweepConfig, written: Values): Iterable<Problem> {
   const { seeds, tune, baseline, vary, except } = config
-  const setting = (path: Path, given: Setting) => settingProblems(config, path, given)
-  return [
-    ...repeatedSeeds(['sweep', 'seeds'], seeds),
-    ...repeatedSeeds(['sweep', 'tune', 'seeds'], tune.seeds),
-    ...Object.entries(vary).flatMap(([axis, values]) =>
-      Object.keys(values).length > 0
-        ? []
-        : [
-            {
-              path: ['sweep', 'vary', axis],
-              text: `sweep.vary.${axis} has no values; add one, or remove the axis`,
-            },
-          ],
-    ),
-    ...except.flatMap((one, at) =>
-      Object.entries(one).flatMap(([axis, values]) =>
-        [values]
-          .flat()
-          // Excluding a value that `--set` has already removed is not a mistake.
-          .filter((value) => !Object.hasOwn(Object(written[axis]), value))
-          .flatMap((value) => setting(['sweep', 'except', at], { [axis]: value })),
-      ),
-    ),
-    ...setting(['sweep', 'tune', 'at'], tune.at),
-    ...baselineProblems(config, baseline ?? {}),
-    ...soonerProblems(config),
-    ...Object.entries(tune.changes).flatMap(([key, value]) =>
-      changeProblems(config, {
-        key,
-        wanted: { kind: 'value', value },
-        place: ['sweep', 'tune', 'changes', key],
-      }),
-    ),
-    ...settingsOf(config).flatMap((one) =>
-      changesOf(config, one).flatMap((change) => changeProblems(config, change)),
-    ),
-  ]
+  yield* repeatedSeeds(['sweep', 'seeds'], seeds)
+  yield* repeatedSeeds(['sweep', 'tune', 'seeds'], tune.seeds)
+  for (const [axis, values] of Object.entries(vary)) {
+    const text = `sweep.vary.${axis} has no values; add one, or remove the axis`
+    if (Object.keys(values).length === 0) yield { path: ['sweep', 'vary', axis], text }
+  }
+  // Excluding a value that `--set` has already removed is not a mistake.
+  for (const [at, one] of except.entries())
+    for (const [axis, values] of Object.entries(one))
+      for (const value of [values].flat())
+        if (!Object.hasOwn(Object(written[axis]), value))
+          yield* settingProblems(config, ['sweep', 'except', at], { [axis]: value })
+  yield* settingProblems(config, ['sweep', 'tune', 'at'], tune.at)
+  yield* baselineProblems(config, baseline ?? {})
+  yield* soonerProblems(config)
+  for (const [key, value] of Object.entries(tune.changes)) {
+    const place = ['sweep', 'tune', 'changes', key]
+    yield* changeProblems(config, { key, wanted: { kind: 'value', value }, place })
+  }
+  for (const setting of settingsOf(config))
+    for (const change of changesOf(config, setting)) yield* changeProblems(config, change)
 }
 
-function repeatedSeeds(path: Path, seeds: readonly number[]): readonly Problem[] {
-  return seeds.flatMap((seed, at) =>
-    seeds.indexOf(seed) === at
-      ? []
-      : [
-          {
-            path: [...path, at],
-            text: `${path.join('.')} lists ${seed} twice, and the same run would be counted twice; choose a different seed`,
-          },
-        ],
-  )
+function* repeatedSeeds(path: Path, seeds: readonly number[]): Iterable<Problem> {
+  for (const [at, seed] of seeds.entries()) {
+    const text = `${path.join('.')} lists ${seed} twice, and the same run would be counted twice; choose a different seed`
+    if (seeds.indexOf(seed) < at) yield { path: [...path, at], text }
+  }
 }
 
 /** Unknown axes and values. */
@@ -141,15 +119,8 @@ function changeProblems(config: SweepConfig, { key, wanted, place }: Change): re
     if (Object.hasOwn(config.tune.at, String(place[2])))
       return problem(`sweep.tune.at fixes ${place[2]} during tuning; tune on another axis`)
   }
-  return wanted.kind === 'mean-steps' ? meanStepsProblems(config, wanted.of, { key, place }) : []
-}
-
-function meanStepsProblems(
-  config: SweepConfig,
-  of: Setting,
-  { key, place }: Pick<Change, 'key' | 'place'>,
-): readonly Problem[] {
-  const problem = (text: string) => [{ path: place, text: `${key}: ${text}` }]
+  if (wanted.kind !== 'mean-steps') return []
+  const { of } = wanted
   if (key !== 'run.localSteps')
     return problem(
       'meanStepsOf yields a number of local steps, so it only works for run.localSteps; give a value instead',

@@ -23,7 +23,7 @@ export interface MemberPiece {
   readonly targets: number
 }
 
-/** Honest gradients of one step do not differ by this factor, unless both are so small that clipping leaves them alone. */
+/** A gradient is left out if it is this many times as long as the others, unless clipping would leave it alone. */
 const maxNormRatio = 10
 /** Rounding to bfloat16 lengthens a vector by less than this factor. */
 const rounding = 1.01
@@ -32,7 +32,8 @@ const sampledValues = 4096
 
 /**
  * The largest norm that is plausible in a step, and the places of the members within it. It follows from the lower
- * median, so that a faulty machine cannot raise it, and all members get the same.
+ * median, so that a faulty machine cannot raise it, and all members get the same. A few unusual rows can take an honest
+ * gradient beyond it, so a member is excused unless that happens by far, or twice in a row.
  *
  * @param before their norms in the last step. A machine that is stuck sends the same gradient again.
  */
@@ -48,6 +49,9 @@ export function judgeNorms(
   return {
     limit,
     plausible: [...members.keys()].filter((i) => norms[i] <= limit && Number.isFinite(members[i].norm)),
+    excused: [...members.keys()].filter(
+      (i) => norms[i] > limit && norms[i] <= maxNormRatio * limit && (before[i] ?? 0) <= limit,
+    ),
   }
 }
 

@@ -232,18 +232,13 @@ export function sendFinish(ctx: StepContext, to: PeerId): void {
 function admitGuest(ctx: StepContext, guest: PeerId, join: Join): void {
   const { lead } = ctx.state
   if (lead === null) return
-  const problem = admissionProblem(ctx, lead.proposed, guest, join)
+  const { guests } = lead.ending
+  const isNew = !guests.includes(guest)
+  let problem = admissionProblem(ctx, lead.proposed, guest, join)
+  if (isNew && guests.length >= maxGuests)
+    problem ??= 'the run is over, and too many peers are fetching its model; try again later'
   if (problem !== null) return turnAway(ctx, guest, join.name, problem)
-  if (!lead.ending.guests.includes(guest)) {
-    if (lead.ending.guests.length >= maxGuests)
-      return turnAway(
-        ctx,
-        guest,
-        join.name,
-        'the run is over, and too many peers are fetching its model; try again later',
-      )
-    changeEnding(ctx, { guests: [...lead.ending.guests, guest] })
-  }
+  if (isNew) changeEnding(ctx, { guests: [...guests, guest] })
   sendFinish(ctx, guest)
 }
 

@@ -1,10 +1,9 @@
 // The leader records who is paused, and gives their rounds to others.
 
 import type { PeerId } from '../../../../base/ids.js'
-import { openAssignmentsOf } from '../../ledger/ledger.js'
 import type { Pause } from '../../state.js'
 import type { StepContext } from '../../step-context.js'
-import { mayPropose, propose } from '../raft/proposals.js'
+import { expireRounds, mayPropose, propose } from '../raft/proposals.js'
 import { addIdleWorker, assignIfDue } from '../scheduling/assigning.js'
 import { removeIdleWorker } from '../scheduling/idle-workers.js'
 
@@ -17,14 +16,7 @@ export function notePause(ctx: StepContext, peer: PeerId, pause: Pause): void {
   const [paused, forData] = [pause !== false, pause === 'data']
   const member = lead?.proposed.members.get(peer)
   if (lead === null || !member?.present || paused === (member.paused ?? false) || !mayPropose(ctx)) return
-  for (const { id, merge } of openAssignmentsOf(lead.proposed, peer))
-    if (merge === undefined)
-      propose(ctx, {
-        kind: 'expire',
-        assignment: id,
-        worker: peer,
-        reason: forData ? 'it waits for its data' : 'paused by its user',
-      })
+  expireRounds(ctx, lead.proposed, peer, forData ? 'it waits for its data' : 'paused by its user')
   propose(ctx, { kind: 'pause', peer, paused, ...(forData && { forData }) })
   if (!paused) return addIdleWorker(ctx, peer)
   removeIdleWorker(ctx, peer)

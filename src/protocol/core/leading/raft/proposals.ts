@@ -5,6 +5,7 @@ import { leaseMs } from '../../deadlines.js'
 import { applyEntry } from '../../ledger/apply-entry.js'
 import { quorumValue } from '../../ledger/configuration.js'
 import { type Entry, type EntryBody, isVerdict, verdictsOf } from '../../ledger/entries.js'
+import { type LedgerState, openAssignmentsOf } from '../../ledger/ledger.js'
 import { configurationOf, lastPoint, withEntries } from '../../ledger/log.js'
 import {
   change,
@@ -67,6 +68,12 @@ function withElapsedTime({ state: { lead, setup, beganAt }, at }: StepContext, b
   if (body.kind !== 'apply' && body.kind !== 'finish') return body
   const { minutes, until } = lead?.proposed.stop ?? setup.stop
   return (minutes ?? until) === undefined ? body : { ...body, elapsedMs: Math.ceil(at - beganAt) }
+}
+
+/** Expires a worker's rounds that are open in this ledger. A turn to merge stays open. */
+export function expireRounds(ctx: StepContext, ledger: LedgerState, worker: PeerId, reason: string): void {
+  for (const { id, merge } of openAssignmentsOf(ledger, worker))
+    if (merge === undefined) propose(ctx, { kind: 'expire', assignment: id, worker, reason })
 }
 
 /** Sends a peer committed entries that concern it. */

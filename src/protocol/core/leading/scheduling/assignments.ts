@@ -4,6 +4,7 @@ import { assignmentId, type PeerId } from '../../../../base/ids.js'
 import { stream, uniform } from '../../../../base/random.js'
 import { sum } from '../../../../base/statistics.js'
 import { fragmentCount } from '../../../outer/fragments.js'
+import { pacingOf, waitsForAll } from '../../../outer/pacing.js'
 import { draw, probabilities } from '../../../outer/shard-sampling.js'
 import { isExternal } from '../../../swarmfile/external.js'
 import type { RunConfig } from '../../../swarmfile/run-schema.js'
@@ -95,10 +96,14 @@ export function assign(
   const { window, fastest, team = [worker] } = conditions
   const round = planRound(ctx, lead, worker, shard, conditions)
   const { failures } = memberOf(proposed, worker)
-  const expected = { ...expectationOf(lead, setup, worker, round.steps), failures }
+  const isDelegate = worker === delegateOf(ctx.state)
+  // A delegate may validate during its round. If everyone waits for it, it gets just a step's time for each batch.
+  const isAwaited = waitsForAll(pacingOf(run))
+  const steps = round.steps + (isDelegate && isAwaited ? run.validation.batches : 0)
+  const expected = { ...expectationOf(lead, setup, worker, steps), failures }
   const mayPause =
     isExternal(run) ||
-    worker === delegateOf(ctx.state) ||
+    (isDelegate && !isAwaited) ||
     (worker === setup.self.id && setup.validatesBetweenRounds)
   const id = assignmentId(index)
   const assignment = inTeam({

@@ -8,7 +8,7 @@ import { tableOf } from '../../../../base/table.js'
 import { downlinkOf } from '../../../swarmfile/downlink.js'
 import { codecNamed, codecsOf } from '../../../vectors/codec.js'
 import { fp32 } from '../../../vectors/fp32.js'
-import type { NewEvent } from '../../events.js'
+import type { EventOf } from '../../events.js'
 import type { BroadcastState, LeaderState } from '../../leader-state.js'
 import { type Delta, deltasKept } from '../../ledger/broadcast.js'
 import { isCrowd } from '../../ledger/crowd.js'
@@ -94,10 +94,7 @@ function codecFor({ proposed }: LeaderState, { log }: Replica, { run }: PeerSetu
 /**
  * Records an update of the broadcast. If it failed, workers fetch the exact theta, and the chain of deltas restarts.
  */
-export function onBroadcastMade(
-  ctx: StepContext,
-  event: Extract<NewEvent, { type: 'broadcast-made' }>,
-): void {
+export function onBroadcastMade(ctx: StepContext, event: EventOf<'broadcast-made'>): void {
   const { lead } = ctx.state
   if (lead?.term !== event.term) return
   const { version, made } = event

@@ -1,10 +1,11 @@
 // Decides whether enough workers have joined for the first rounds, and tells the user while some are missing.
 
+import type { PeerId } from '../../../../base/ids.js'
 import { isPrivate } from '../../../swarmfile/private.js'
 import { gatherMs, heartbeatMs } from '../../deadlines.js'
-import type { ReplicaProgress } from '../../leader-state.js'
 import { type LedgerState, presentMembers, siteOf } from '../../ledger/ledger.js'
 import { changeRounds, type StepContext, warn } from '../../step-context.js'
+import { followers, progressOf } from '../raft/replication.js'
 import { fitsLinks } from './links.js'
 
 /** Whether enough workers have joined to begin the run, or the usual time for that is over. */
@@ -41,14 +42,15 @@ function awaitsStartPeers({ state: { lead, setup } }: StepContext): boolean {
  * Whether the first rounds wait for the replicas to have version 0 and to answer promptly. While peers connect to each
  * other, they fill a slow link, and rounds that measured it then would make the whole run far too cautious.
  */
-function awaitsQuietLinks({ state: { lead, setup }, at }: StepContext): boolean {
+function awaitsQuietLinks(ctx: StepContext): boolean {
+  const { lead, setup } = ctx.state
   if (lead === null || lead.proposed.window > 0 || setup.run.warmStart !== undefined) return false
-  const waitedMs = at - (lead.rounds.waitingSince ?? at)
-  const isBusy = ({ versionsBehind, latestTripMs = Infinity }: ReplicaProgress) =>
-    versionsBehind === null || latestTripMs > heartbeatMs
-  return (
-    fitsLinks(lead.proposed, setup.run) && waitedMs < gatherMs && Object.values(lead.progress).some(isBusy)
-  )
+  const waitedMs = ctx.at - (lead.rounds.waitingSince ?? ctx.at)
+  const isBusy = (peer: PeerId) => {
+    const { versionsBehind, latestTripMs = Infinity } = progressOf(ctx, peer)
+    return versionsBehind === null || latestTripMs > heartbeatMs
+  }
+  return fitsLinks(lead.proposed, setup.run) && waitedMs < gatherMs && followers(ctx).some(isBusy)
 }
 
 export const hasStartPeers = (ctx: StepContext): boolean => isGathered(ctx) && !awaitsStartPeers(ctx)

@@ -1,6 +1,7 @@
 // Gives the recipe the leader's measurements of the links between clusters, and carries out its choices for them.
 
 import { sum } from '../../../../base/statistics.js'
+import { costsOf } from '../../../outer/round-costs.js'
 import { recipeChooses } from '../../../recipe/choices.js'
 import { type LinkedCluster, type Links, overheadWith } from '../../../recipe/exchange.js'
 import type { Tuning } from '../../../recipe/tuning.js'
@@ -81,6 +82,7 @@ export function measureLinks(
   const beginsSparse = clusters.length > fewClusters && clusters.every(({ hasReplica }) => hasReplica)
   const { codec = beginsSparse ? 'sparse' : 'int2' } = tuned?.tuning ?? {}
   const roundTripMs = Math.max(0, ...Object.values(progress).map((one) => one.roundTripMs ?? 0))
+  const { contributingMs, outerStepMs } = costsOf(ctx.state)
   const isMeasured = times.overheads.length >= clusters.length
   const isJudged = (one: Member) =>
     !trains(one) || keepsFailing(one) || (times.overheadsByWorker.get(one.id)?.length ?? 0) >= roundsJudged
@@ -92,9 +94,9 @@ export function measureLinks(
     clusters,
     codec,
     denseOverhead: times.denseOverheadMs && stepsPerMs * times.denseOverheadMs,
-    // A contribution needs one round trip, and its commit may need another.
+    // A contribution has to be encoded, make one round trip and be applied. Its commit may need another round trip.
     latency: {
-      least: stepsPerMs * roundTripMs,
+      least: stepsPerMs * (roundTripMs + contributingMs + outerStepMs),
       most: stepsPerMs * (2 * roundTripMs + upkeepMs + handlingMs),
     },
     allow: {

@@ -125,12 +125,10 @@ export function beginRounds(
 
 /** The conditions for rounds that are assigned in advance. */
 export const conditionsAhead = (ctx: StepContext, lead: LeaderState): RoundConditions => ({
-  ...{
-    fastest: fastestOf(lead.proposed),
-    ends: null,
-    schedule: scheduleState(ctx, lead),
-    window: lead.proposed.window,
-  },
+  fastest: fastestOf(lead.proposed),
+  ends: null,
+  schedule: scheduleState(ctx, lead),
+  window: lead.proposed.window,
   localSteps: tunedConfig(ctx.state.setup.run, lead).localSteps,
 })
 

@@ -19,7 +19,7 @@ import {
   standsBy,
 } from '../../ledger/ledger.js'
 import { changeRounds, type StepContext } from '../../step-context.js'
-import { propose } from '../raft/proposals.js'
+import { expireRounds, propose } from '../raft/proposals.js'
 import { batchesInRun } from './applying-recipe.js'
 import { awaitsLinkBenchmark } from './remeasuring.js'
 import {
@@ -78,7 +78,9 @@ export function splitIfDue(ctx: StepContext): readonly PeerId[] {
   if (isSignificant) {
     for (const { member, batch, before, endsRound } of changes) {
       if (batch.share === before && !endsRound) continue
-      if (!machines.some((one) => one.member === member)) expireRounds(ctx, lead, member.id)
+      // The others can redo the rounds of a far too slow machine in less time than they would have to wait.
+      if (!machines.some((one) => one.member === member))
+        expireRounds(ctx, lead.proposed, member.id, 'a much faster machine takes over')
       propose(ctx, { kind: 'split', worker: member.id, batch })
     }
     const { proposed } = ctx.state.lead ?? lead
@@ -123,13 +125,6 @@ function fastEnoughMachines(lead: LeaderState, workers: readonly Member[]) {
     roundSeconds:
       (typicalTransferMs(lead, member.id) ?? shortestMs) / 1000 / maxTransferShare / incumbentBonus(member),
   }))
-}
-
-/** Expires the rounds of a far too slow machine. The others can redo them in less time than they would have to wait. */
-function expireRounds(ctx: StepContext, { proposed }: LeaderState, worker: PeerId): void {
-  for (const { id, merge } of openAssignmentsOf(proposed, worker))
-    if (merge === undefined)
-      propose(ctx, { kind: 'expire', assignment: id, worker, reason: 'a much faster machine takes over' })
 }
 
 /**
