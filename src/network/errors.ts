@@ -28,7 +28,7 @@ export const innermost = (error: unknown): string => messageOf(rootOf(error))
 /** Explains why a dial failed. */
 export function dialFailure(error: unknown): string {
   const message = innermost(error)
-  if (message.includes('does not match expected remote identity key')) return anotherPeerAnswers
+  if (message.includes('does not match expected remote peer id')) return anotherPeerAnswers
   return unreadable.test(message) ? unreadableAnswer : message
 }
 

@@ -1,7 +1,7 @@
 // Decodes and validates everything that arrives, then passes it to the handlers. Invalid data is dropped and
 // counts against its sender.
-import type { Hash, PeerId, RunId } from '../base/ids.js'
-import type { Message } from '../protocol/core/messages.js'
+import type { Hash, PeerId } from '../base/ids.js'
+import type { Message, Topic } from '../protocol/core/messages.js'
 import type { MeshHandlers } from '../protocol/ports/mesh.js'
 import { CONTROL_CAP_BYTES } from '../protocol/wire/codec.js'
 import { ForeignMessage, open } from '../protocol/wire/envelope.js'
@@ -15,13 +15,6 @@ import { Assembler } from './gossip/assembler.js'
 import type { DecodedGossip } from './gossip/gossip.js'
 import type { CurrentRun } from './joined-run.js'
 import type { Scores } from './scores.js'
-
-/** Where a gossip message comes from: the peer that forwarded it, and its author. */
-export interface GossipOrigin {
-  readonly run: RunId
-  readonly sender: PeerId
-  readonly author: PeerId
-}
 
 export class InboundMessages {
   readonly #assembler: Assembler
@@ -69,24 +62,23 @@ export class InboundMessages {
     this.handlers.message(from, message)
   }
 
-  /** Decodes gossip on a gradients topic; null if it must be dropped. */
-  gradientFrame(bytes: Uint8Array, origin: GossipOrigin): DecodedGossip | null {
-    return this.#opened(origin, ({ run }) => {
-      const frame = open<GradientFrame>(inflate(bytes), run, gradientFrameSchema, FRAME_CAP_BYTES)
-      const reached = frame.type === 'chunk' ? frame.reached : []
-      return { frame, reached }
-    })
+  /** Decodes gossip; null if it must be dropped. */
+  decodeGossip({ kind }: Topic, sender: PeerId, author: PeerId, bytes: Uint8Array): DecodedGossip | null {
+    const run = this.run.entered()
+    try {
+      const frame =
+        kind === 'gradients'
+          ? open<GradientFrame>(inflate(bytes), run, gradientFrameSchema, FRAME_CAP_BYTES)
+          : open(inflate(bytes), run, messageSchema, CONTROL_CAP_BYTES)
+      return { frame, reached: frame.type === 'chunk' ? frame.reached : [] }
+    } catch (error) {
+      // Blames the sender rather than the author: it forwarded what it should have dropped.
+      this.penalize(sender, `gossip of ${author}`, error)
+      return null
+    }
   }
 
-  /** Decodes gossip on any other topic; null if it must be dropped. */
-  gossipMessage(bytes: Uint8Array, origin: GossipOrigin): DecodedGossip | null {
-    return this.#opened(origin, ({ run }) => ({
-      frame: open(inflate(bytes), run, messageSchema, CONTROL_CAP_BYTES),
-      reached: [],
-    }))
-  }
-
-  /** Handles a frame that passed one of the two checks above. */
+  /** Handles a frame that `decodeGossip` has passed. */
   gossiped(author: PeerId, frame: GradientFrame): void {
     switch (frame.type) {
       case 'contribution':
@@ -107,16 +99,6 @@ export class InboundMessages {
     this.gater.ban(from)
     this.handlers.refused(from, 'peer', 'it sent too much invalid data and is now banned')
     this.connections.drop(from, 'it misbehaved')
-  }
-
-  /** Blames the sender rather than the author: it forwarded what it should have dropped. */
-  #opened(origin: GossipOrigin, read: (origin: GossipOrigin) => DecodedGossip): DecodedGossip | null {
-    try {
-      return read(origin)
-    } catch (error) {
-      this.penalize(origin.sender, `gossip of ${origin.author}`, error)
-      return null
-    }
   }
 }
 

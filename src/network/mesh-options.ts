@@ -20,7 +20,7 @@ export interface MeshOptions {
   /** Whether to find peers on the local network. */
   readonly mdns: boolean
   readonly handlers: MeshHandlers
-  /** Key of a private network. Peers with a different key, or none, cannot connect. */
+  /** Key of a private network, as in a swarm.key file. Peers with a different key, or none, cannot connect. */
   readonly psk?: Uint8Array | null
   /** Decides who may join; without one, any peer that connects may. */
   readonly admissionPolicy?: AdmissionPolicy | null

@@ -10,10 +10,11 @@ import { addressFrom, checkRelay, withoutPeer } from './address.js'
 import { ADMISSION_PROTOCOL, VISIT_PROTOCOL } from './admission/access.js'
 import { Gater } from './admission/connection-gater.js'
 import { TICKET_PROTOCOL } from './admission/ticket-protocol.js'
-import { Bulk } from './bulk/bulk.js'
 import { sweepParts } from './bulk/chunk-store.js'
-import { BULK_PROTOCOL, BULK_STREAMS } from './bulk/donor.js'
+import { BULK_PROTOCOL, BULK_STREAMS, Donor } from './bulk/donor.js'
+import { Fetcher } from './bulk/fetcher.js'
 import { findNeighbours } from './bulk/neighbours.js'
+import { Offers } from './bulk/offers.js'
 import { Connections } from './connections.js'
 import { CONTROL_PROTOCOL, Control } from './direct/control.js'
 import { DUPLICATES_PROTOCOL, Duplicates } from './direct/duplicates.js'
@@ -21,6 +22,7 @@ import { HELLO_PROTOCOL } from './direct/hello.js'
 import { HISTORY_PROTOCOL, HistoryProtocol } from './direct/history.js'
 import { PEERS_PROTOCOL, PeerExchange, RELAY_CANDIDATES_PROTOCOL } from './direct/peer-exchange.js'
 import { PLACEMENT_PROTOCOL, PlacementProtocol } from './direct/placement.js'
+import { type Respond, responder } from './direct/request-response.js'
 import { BRIEF_STATUS_PROTOCOL, STATUS_PROTOCOL, StatusProtocol } from './direct/status.js'
 import { STEPS_PROTOCOL, StepsProtocol } from './direct/steps.js'
 import { messageOf } from './errors.js'
@@ -34,7 +36,7 @@ import { CurrentRun } from './joined-run.js'
 import type { MeshOptions } from './mesh-options.js'
 import { createNode, startNode } from './node.js'
 import { PeerManager } from './peer-manager.js'
-import { DIAL_BACK_PROTOCOL, DialBack, requestDialBack } from './reach/dial-back.js'
+import { DIAL_BACK_PROTOCOL, dialingBack, requestDialBack } from './reach/dial-back.js'
 import { dialExactly } from './reach/exact-dialer.js'
 import { PathThroughput } from './reach/path-throughput.js'
 import { ipOf, isDirect, isRelayed } from './reach/paths.js'
@@ -71,20 +73,23 @@ export class Network {
   readonly peerExchange: PeerExchange
   readonly relayCandidates: PeerExchange
   readonly peerManager: PeerManager
-  readonly bulk: Bulk
+  /** Whatever this peer holds it also uploads, including content that it is still downloading. */
+  readonly offers = new Offers()
+  readonly fetcher: Fetcher
+  /** Set at the start; null if this peer stays on its local network. */
+  reachability: Reachability | null = null
+  readonly #donor: Donor
   readonly #gater = new Gater(nowMs)
   readonly #connections: Connections
   readonly #gossip: Gossip
   readonly #duplicates: Duplicates
-  readonly #dialBack: DialBack
   readonly #detours: Detours
   #reach: Reach | null = null
-  #reachability: Reachability | null = null
   #node!: Libp2p
   #closing: Promise<void> | null = null
 
   constructor(private readonly options: MeshOptions) {
-    const { run } = this
+    const { run, offers } = this
     const scores = new Scores(nowMs)
     const handlers = rethrowing(options.handlers)
     const connectionTo = (peer: PeerId) => this.peerManager.connectedPeers.connectionTo(peer)
@@ -119,7 +124,6 @@ export class Network {
     this.steps = new StepsProtocol(this.flow, connectionTo, (from, error) =>
       this.inbound.penalize(from, 'gradient', error),
     )
-    this.#dialBack = new DialBack((...call) => dialExactly(this.#node, ...call), meter)
     this.#duplicates = new Duplicates({
       privateKey: options.privateKey,
       meter,
@@ -156,7 +160,7 @@ export class Network {
         sendHeartbeat: (peer) => void this.control.send(peer, new Uint8Array(0)),
         gossips: (peer) => this.#gossip.reaches(peer) || this.#connections.isIdentifying(peer),
       },
-      detour: async (peer) => this.#reachability !== null && this.#detours.connect(peer),
+      detour: async (peer) => this.reachability !== null && this.#detours.connect(peer),
       attempted: (attempt) => options.attempted?.(attempt),
       malformed: (from, what, error) => this.inbound.penalize(from, what, error),
     })
@@ -172,22 +176,29 @@ export class Network {
       const address = links.clusterOf(peer) === null ? connectionTo(peer)?.remoteAddr : undefined
       return address === undefined ? links.crosses(peer) : isRelayed(address)
     }
-    this.bulk = new Bulk({
+    this.fetcher = new Fetcher({
       self: this.self,
-      run,
+      offers,
       meter,
       budget,
       connect: (peer, addresses) => this.peerManager.dialer.connectTo(peer, addresses),
-      addressesOf: (peer) => (isProxied ? [] : this.peerManager.reconnectQueue.addressesOf(peer)),
       crosses,
       neighbours: () =>
         findNeighbours(this.peerManager.connectedPeers, crosses, (member) =>
           this.peerExchange.request(member),
         ),
-      malformed: (from, error) => this.inbound.penalize(from, 'bulk request', error),
       refused: (from, what, reason) => this.inbound.penalize(from, what, reason),
       transferring: handlers.transferring,
       folder: options.partial ?? null,
+    })
+    this.#donor = new Donor({
+      run,
+      offers,
+      meter,
+      budget,
+      addressesOf: (peer) => (isProxied ? [] : this.peerManager.reconnectQueue.addressesOf(peer)),
+      downloadStarted: (content, by) => this.fetcher.downloadStarted(content, by),
+      malformed: (from, error) => this.inbound.penalize(from, 'bulk request', error),
     })
   }
 
@@ -204,7 +215,7 @@ export class Network {
       await this.#reach?.internet?.close()
       throw error
     })
-    await this.#reachability?.start()
+    await this.reachability?.start()
     this.peerManager.start(toDial)
     this.options.onBootstrap?.((address) => this.peerManager.reconnectQueue.addBootstrap(address))
   }
@@ -214,17 +225,12 @@ export class Network {
     this.run.enter(run)
     this.flow.links.setOwnCluster(cluster)
     this.peerManager.admissionControl?.entered(this.#connections.all())
-    this.#reachability?.enter(origin)
+    this.reachability?.enter(origin)
   }
 
   /** This peer's multiaddrs, including its peer id. */
   addresses(): readonly string[] {
     return this.#node.getMultiaddrs().map(String)
-  }
-
-  /** Null if this peer stays on its local network. */
-  get reachability(): Reachability | null {
-    return this.#reachability
   }
 
   async answersAt(peer: PeerId, addresses: readonly string[], stop: AbortSignal): Promise<boolean> {
@@ -251,32 +257,20 @@ export class Network {
   }
 
   async #makeNode(): Promise<void> {
-    const {
-      privateKey,
-      listen,
-      announce = null,
-      mdns,
-      psk = null,
-      reach: reachOptions = null,
-      log,
-    } = this.options
-    const reach = reachOptions === null ? null : await this.#prepareReach(reachOptions)
+    const { log } = this.options
+    const reach = this.options.reach ? await this.#prepareReach(this.options.reach) : null
     this.#reach = reach
     const { reconnectQueue, admissionControl, attempts, connectedPeers } = this.peerManager
     this.#node = await createNode({
-      privateKey,
-      listen,
-      announce,
-      mdns,
+      ...this.options,
       gater: this.#gater,
-      psk,
       gossip: this.#gossip,
       admissionControl,
       reach,
       found: (peer) => reconnectQueue.discovered(peer, 'mdns'),
     })
     if (reach === null) return
-    this.#reachability = new Reachability({
+    this.reachability = new Reachability({
       node: this.#node,
       reach,
       log,
@@ -301,7 +295,7 @@ export class Network {
    */
   async #prepareReach(options: ReachOptions): Promise<Reach> {
     const { Reach } = await import('./reach/reach.js')
-    const known = () => this.#reachability?.relays() ?? []
+    const known = () => this.reachability?.relays() ?? []
     return Reach.prepare(options, this.options, known, {
       spend: (...call) => this.flow.relayed(...call),
       isMember: (peer) =>
@@ -314,28 +308,36 @@ export class Network {
   async #answer(): Promise<void> {
     const node = this.#node
     const { joinProtocol, admissionControl } = this.peerManager
+    const metered = (respond: Respond) => responder(respond, this.flow.meter)
+    const dialBack = dialingBack((...call) => dialExactly(node, ...call))
     await node.handle(HELLO_PROTOCOL, joinProtocol.handle, FEW_STREAMS)
-    await node.handle([STATUS_PROTOCOL, BRIEF_STATUS_PROTOCOL], this.statusProtocol.handle, FEW_STREAMS)
-    await node.handle(HISTORY_PROTOCOL, this.history.handle, FEW_STREAMS)
-    await node.handle(PLACEMENT_PROTOCOL, this.placement.handle, FEW_STREAMS)
+    await node.handle(
+      [STATUS_PROTOCOL, BRIEF_STATUS_PROTOCOL],
+      metered(this.statusProtocol.respond),
+      FEW_STREAMS,
+    )
+    await node.handle(HISTORY_PROTOCOL, metered(this.history.respond), FEW_STREAMS)
+    await node.handle(PLACEMENT_PROTOCOL, metered(this.placement.respond), FEW_STREAMS)
     await node.handle(PEERS_PROTOCOL, this.peerExchange.handle, FEW_STREAMS)
     await node.handle(RELAY_CANDIDATES_PROTOCOL, this.relayCandidates.handle, FEW_STREAMS)
     await node.handle(CONTROL_PROTOCOL, this.control.handle, FEW_STREAMS)
     await node.handle(STEPS_PROTOCOL, this.steps.handle, { maxInboundStreams: FEW_STREAMS.maxInboundStreams })
-    await node.handle(BULK_PROTOCOL, this.bulk.donor.handle, {
+    await node.handle(BULK_PROTOCOL, this.#donor.handle, {
       maxInboundStreams: 2 * BULK_STREAMS,
       runOnLimitedConnection: true,
     })
-    await node.handle(DUPLICATES_PROTOCOL, this.#duplicates.handle, FEW_STREAMS)
+    await node.handle(DUPLICATES_PROTOCOL, metered(this.#duplicates.respond), FEW_STREAMS)
     await node.handle(ECHO_PROTOCOL, this.flow.budget.handle, FEW_STREAMS)
-    await node.handle(DIAL_BACK_PROTOCOL, this.#dialBack.handle, FEW_STREAMS)
+    await node.handle(DIAL_BACK_PROTOCOL, metered(dialBack), FEW_STREAMS)
     // A peer that has just joined looks for all the others at once.
     if (typeof this.options.reach?.relayBytesPerSecond === 'number')
-      await node.handle(ROUTE_PROTOCOL, this.#detours.handle, { maxInboundStreams: 2 * maxFullMesh })
+      await node.handle(ROUTE_PROTOCOL, metered(this.#detours.respond), {
+        maxInboundStreams: 2 * maxFullMesh,
+      })
     if (admissionControl === null) return
     await node.handle([ADMISSION_PROTOCOL, VISIT_PROTOCOL], admissionControl.handle, FEW_STREAMS)
     // A whole cluster may arrive at one member at once. Tickets beyond this are unconfirmed, and shown again.
-    await node.handle(TICKET_PROTOCOL, admissionControl.tickets.handle, {
+    await node.handle(TICKET_PROTOCOL, metered(admissionControl.tickets.respond), {
       ...FEW_STREAMS,
       maxInboundStreams: 64,
     })
@@ -352,14 +354,14 @@ export class Network {
     node.addEventListener('peer:identify', ({ detail }) => this.peerManager.joinProtocol.identified(detail))
     node.addEventListener('connection:open', ({ detail }) => {
       connectedPeers.opened(detail)
-      this.#reachability?.opened(detail)
+      this.reachability?.opened(detail)
       const peer = asPeerId(detail.remotePeer.toString())
       if (this.#closing === null && this.#connections.to(peer).length > 1) this.#duplicates.suspect(peer)
     })
     node.addEventListener('peer:identify', ({ detail: { peerId, listenAddrs, protocols } }) => {
       const peer = asPeerId(peerId.toString())
       reconnectQueue.addAddresses(peer, listenAddrs.map(String))
-      this.#reachability?.learned(peer, listenAddrs)
+      this.reachability?.learned(peer, listenAddrs)
       connectedPeers.identified(peer, protocols)
     })
   }
@@ -370,16 +372,16 @@ export class Network {
     this.steps.forget(peer)
     this.flow.forget(peer)
     this.throughput.forget(peer)
-    this.#reachability?.forget(peer)
+    this.reachability?.forget(peer)
     this.peerManager.disconnected(peer)
   }
 
   async #close(): Promise<void> {
     this.peerManager.close()
-    this.#reachability?.close()
+    this.reachability?.close()
     this.#duplicates.close()
     this.inbound.close()
-    this.bulk.fetcher.close()
+    this.fetcher.close()
     this.flow.budget.close()
     await within(FLUSH_MS, this.control.flush())
     this.flow.links.close()

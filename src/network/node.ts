@@ -16,6 +16,7 @@ import { messageOf } from './errors.js'
 import { muxer } from './flow/muxer.js'
 import { corkedNoise } from './flow/packets.js'
 import type { Gossip } from './gossip/gossip.js'
+import type { MeshOptions } from './mesh-options.js'
 import { exactDialer } from './reach/exact-dialer.js'
 import { localDiscovery } from './reach/local-discovery.js'
 import { isLoopback, isRelayed } from './reach/paths.js'
@@ -28,16 +29,9 @@ import { userAgent } from './user-agent.js'
 /** One tag for all of skein; peers find out through hello whether they are in the same run. */
 const MDNS_TAG = '_skein._udp.local'
 
-export interface NodeOptions {
-  /** Private key in libp2p's protobuf format; the same key gives the same identity. */
-  readonly privateKey: Uint8Array
-  readonly listen: readonly string[]
-  /** Multiaddrs to advertise; null for those listened on. */
-  readonly announce: readonly string[] | null
-  readonly mdns: boolean
+export interface NodeOptions
+  extends Pick<MeshOptions, 'privateKey' | 'listen' | 'announce' | 'mdns' | 'psk'> {
   readonly gater: Gater
-  /** Key of a private network, in the format of swarm.key files; null for none. */
-  readonly psk: Uint8Array | null
   readonly gossip: Gossip
   /** Null if any peer that connects may talk to this one. */
   readonly admissionControl: AdmissionControl | null
@@ -94,12 +88,12 @@ export function libp2pOptions(options: NodeOptions): Libp2pOptions {
     nodeInfo: { userAgent },
     addresses: {
       listen: [...options.listen, ...(options.reach?.addressesByKey ?? [])],
-      ...announcedAddresses(options.announce),
+      ...announcedAddresses(options.announce ?? null),
     },
     transports: [...transports, ...(options.reach?.transports ?? [])],
     connectionEncrypters: [corkedNoise()],
     streamMuxers: [muxer()],
-    ...(options.psk !== null && { connectionProtector: preSharedKey({ psk: options.psk }) }),
+    ...(options.psk && { connectionProtector: preSharedKey({ psk: options.psk }) }),
     connectionGater: options.gater.connectionGater,
     ...connectionSettings,
     peerDiscovery: options.mdns ? [discovery({ serviceTag: MDNS_TAG })] : [],

@@ -3,7 +3,6 @@
 
 import type { Stream } from '@libp2p/interface'
 import * as lengthPrefixed from 'it-length-prefixed'
-import { pipe } from 'it-pipe'
 import type * as z from 'zod'
 import type { PeerId } from '../../base/ids.js'
 import type { AdmissionDecision, AdmissionPolicy, ConnectedMembers } from '../../protocol/ports/admission.js'
@@ -15,8 +14,9 @@ import {
   packAdmission,
   packCredential,
 } from '../../protocol/wire/admission-handshake.js'
-import { CONTROL_CAP_BYTES, decode, encode } from '../../protocol/wire/codec.js'
-import { sink, source } from '../flow/streams.js'
+import { CONTROL_CAP_BYTES, decode } from '../../protocol/wire/codec.js'
+import { writeFrame } from '../direct/request-response.js'
+import { source } from '../flow/streams.js'
 
 /** The refusal for peers of other runs. It is not reported, as there may be many on one network. */
 export const OTHER_RUN: AdmissionDecision = { refusal: { kind: 'refused' } }
@@ -37,14 +37,14 @@ export class AdmissionExchange {
   /** The side that asks. An admission that this peer cannot accept counts as a refusal. */
   async request(): Promise<AdmissionDecision> {
     const { policy, self, other } = this
-    await this.#write({ sign: policy.sign(self, other) })
+    await writeFrame(this.stream, { sign: policy.sign(self, other) })
     const first = await this.#read(admissionHelloAnswerSchema)
     if ('refusal' in first) return first
     const theirs = policy.sign(other, self)
     const credential = policy.show(other)
     if (theirs === null || credential === null || !sameBytes(first.sign, theirs))
       return { refusal: { kind: 'refused' } }
-    await this.#write(packCredential(credential))
+    await writeFrame(this.stream, packCredential(credential))
     const answer = await this.#read(admissionAnswerSchema)
     const refusal = 'refusal' in answer ? null : await policy.accept(other, answer.admission, this.members)
     return refusal === null ? answer : { refusal }
@@ -60,16 +60,12 @@ export class AdmissionExchange {
     if (sign === null) return { refusal: { kind: 'refused' } }
     if (!sameBytes(sign, expected)) return OTHER_RUN
     if (!policy.isIn) return { refusal: { kind: 'later' } }
-    await this.#write({ sign: own })
+    await writeFrame(this.stream, { sign: own })
     return policy.judge(other, await this.#read(credentialSchema), this.members, isVisit)
   }
 
   answer(decision: AdmissionDecision): Promise<void> {
-    return this.#write('admission' in decision ? packAdmission(decision.admission) : decision)
-  }
-
-  async #write(value: unknown): Promise<void> {
-    await pipe([encode(value)], lengthPrefixed.encode, sink(this.stream))
+    return writeFrame(this.stream, 'admission' in decision ? packAdmission(decision.admission) : decision)
   }
 
   async #read<T>(schema: z.ZodType<T>): Promise<T> {

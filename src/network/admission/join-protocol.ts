@@ -12,7 +12,9 @@ import { versionIn } from '../user-agent.js'
 import type { AdmissionControl } from './admission-control.js'
 import type { ConnectedPeers } from './connected-peers.js'
 import type { Gater } from './connection-gater.js'
-import { PeerVersions } from './peer-versions.js'
+
+/** Identify takes two round trips. If it takes longer than this, a mismatch is reported when it arrives. */
+const VERSION_WAIT_MS = 2_000
 
 export interface JoinProtocolOptions {
   /** Null if the run is open to everyone. */
@@ -28,7 +30,11 @@ export interface JoinProtocolOptions {
 
 export class JoinProtocol {
   readonly #hello: HelloProtocol
-  readonly #versions = new PeerVersions()
+  /**
+   * The protocol versions that others announce through libp2p's identify, which works between all releases. By
+   * connection, because a peer keeps its id when it is upgraded.
+   */
+  readonly #versions = new WeakMap<Connection, PromiseWithResolvers<number | null>>()
 
   constructor(private readonly parts: JoinProtocolOptions) {
     const { meter, malformed } = parts
@@ -52,7 +58,7 @@ export class JoinProtocol {
   identified({ connection, agentVersion }: IdentifyResult): void {
     const { admissionControl, gater, handlers } = this.parts
     const [peer, version] = [peerId(connection.remotePeer.toString()), versionIn(agentVersion)]
-    this.#versions.announced(connection, version)
+    this.#versionOn(connection).resolve(version)
     if (version === null || version === PROTOCOL_VERSION) return
     if (!admissionControl?.isAdmitted(peer) || gater.isForeign(peer)) return
     gater.setForeign(peer, versionRefusal(version))
@@ -62,8 +68,14 @@ export class JoinProtocol {
     handlers.refused(peer, 'peer', `it is ${place}; ${versionRefusal(version)}`)
   }
 
+  #versionOn(connection: Connection): PromiseWithResolvers<number | null> {
+    return this.#versions.getOrInsertComputed(connection, () => Promise.withResolvers())
+  }
+
   async #withVersion(answer: HelloAnswer, connection: Connection): Promise<JoinAnswer> {
-    const version = (await this.#versions.waitFor(connection)) ?? PROTOCOL_VERSION
+    const { promise, resolve } = this.#versionOn(connection)
+    const timer = setTimeout(() => resolve(null), VERSION_WAIT_MS)
+    const version = (await promise.finally(() => clearTimeout(timer))) ?? PROTOCOL_VERSION
     return version === PROTOCOL_VERSION ? answer : { ...answer, otherVersion: version }
   }
 

@@ -1,7 +1,7 @@
 // Passes a ticket from the member that it was shown to towards the leader, and the verdict back.
 
-import type { Connection, Stream } from '@libp2p/interface'
-import { type PeerId, peerId } from '../../base/ids.js'
+import type { Connection } from '@libp2p/interface'
+import type { PeerId } from '../../base/ids.js'
 import type {
   AdmissionPolicy,
   ConnectedMembers,
@@ -13,8 +13,7 @@ import {
   ticketQuerySchema,
   ticketVerdictSchema,
 } from '../../protocol/wire/admission-handshake.js'
-import { readFrame, request, writeFrame } from '../direct/request-response.js'
-import { asError } from '../errors.js'
+import { type Respond, readFrame, request } from '../direct/request-response.js'
 import type { Meter } from '../flow/meter.js'
 
 export const TICKET_PROTOCOL = '/skein/ticket/1'
@@ -34,13 +33,6 @@ export class TicketProtocol implements ConnectedMembers {
     return request(connection, TICKET_PROTOCOL, packed, ticketVerdictSchema, this.meter)
   }
 
-  readonly handle = async (stream: Stream, { remotePeer }: Connection): Promise<void> => {
-    this.meter.attach(stream, peerId(remotePeer.toString()), 'control')
-    try {
-      await writeFrame(stream, await this.policy.confirm(await readFrame(stream, ticketQuerySchema), this))
-      await stream.close()
-    } catch (error) {
-      stream.abort(asError(error))
-    }
-  }
+  readonly respond: Respond = async (stream) =>
+    this.policy.confirm(await readFrame(stream, ticketQuerySchema), this)
 }

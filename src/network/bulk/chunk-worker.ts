@@ -15,8 +15,7 @@ serve<ChunkWriter>(parentPort, { take, release })
 function take({ chunk, expected, path, position }: ChunkTask): Hash {
   const hash = sha256(chunk)
   if (hash !== expected) return hash
-  const file = files.get(path) ?? openSync(path, 'r+')
-  files.set(path, file)
+  const file = files.getOrInsertComputed(path, () => openSync(path, 'r+'))
   if (writeSync(file, chunk, 0, chunk.byteLength, position) < chunk.byteLength)
     throw new Error(`${path}: only part of the chunk could be written`)
   return hash

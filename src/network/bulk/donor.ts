@@ -6,6 +6,7 @@ import type { Connection, Stream } from '@libp2p/interface'
 import * as lengthPrefixed from 'it-length-prefixed'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { type Hash, type PeerId, peerId } from '../../base/ids.js'
+import { clamp, sum } from '../../base/statistics.js'
 import { CONTROL_CAP_BYTES, decode, encode, MalformedMessage } from '../../protocol/wire/codec.js'
 import {
   type BulkAnswer,
@@ -98,16 +99,11 @@ export class Donor {
         return await answer({ found: false, reason: 'it does not hold this content', later: false })
       const { local, release } = found
       const { name, bytes } = local.list
-      const receivers = this.#receiversOf(name)
+      const receivers = this.#receivers.getOrInsert(name, new Set())
       const fellows = this.#fellows(receivers, from)
       receivers.add(from)
       try {
-        const upload = new Upload(
-          local,
-          stream,
-          () => this.parts.budget.waitForRoom(from),
-          this.#pieceFor(from),
-        )
+        const upload = new Upload(local, stream, this.parts.budget, from)
         await answer({
           found: true,
           bytes,
@@ -127,19 +123,11 @@ export class Donor {
     }
   }
 
-  #receiversOf(content: Hash): Set<PeerId> {
-    const receivers = this.#receivers.get(content) ?? new Set()
-    this.#receivers.set(content, receivers)
-    return receivers
-  }
-
   /** Null if there are too many uploads already. */
   #admit(from: PeerId): (() => void) | null {
     const streams = this.#streams
-    let all = 0
-    for (const count of streams.values()) all += count
     const own = streams.get(from) ?? 0
-    if (all >= MAX_UPLOADS || own >= BULK_STREAMS) return null
+    if (sum(streams.values()) >= MAX_UPLOADS || own >= BULK_STREAMS) return null
     streams.set(from, own + 1)
     return () => {
       const left = (streams.get(from) ?? 1) - 1
@@ -154,11 +142,6 @@ export class Donor {
       .slice(-MAX_OTHER_DOWNLOADERS)
       .map((peer) => ({ peer, addresses: this.parts.addressesOf(peer) }))
   }
-
-  #pieceFor(peer: PeerId): () => number {
-    const { least, most } = PIECE_BYTES
-    return () => Math.min(most, Math.max(least, Math.floor(this.parts.budget.of(peer) / 8)))
-  }
 }
 
 /** An upload on one stream: the chunks requested, and news of those that have become available. */
@@ -172,8 +155,8 @@ class Upload {
   constructor(
     private readonly local: LocalContent,
     private readonly stream: Stream,
-    private readonly budget: () => Promise<void>,
-    private readonly pieceBytes: () => number,
+    private readonly budget: Budget,
+    private readonly receiver: PeerId,
   ) {
     if (local.held.isFull) return
     local.on('added', this.#added)
@@ -248,8 +231,9 @@ class Upload {
     const bytes = await this.local.read(index)
     const header = Uint8Array.of(PIECE, index >> 8, index & 255)
     for (let at = 0; at < bytes.byteLength && !this.#ended;) {
-      await this.budget()
-      const length = Math.min(bytes.byteLength - at, this.pieceBytes())
+      await this.budget.waitForRoom(this.receiver)
+      const piece = clamp(Math.floor(this.budget.of(this.receiver) / 8), PIECE_BYTES.least, PIECE_BYTES.most)
+      const length = Math.min(bytes.byteLength - at, piece)
       send(this.stream, new Uint8ArrayList(header, bytes.subarray(at, at + length)))
       await waitForRoom(this.stream)
       at += length

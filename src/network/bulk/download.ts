@@ -57,13 +57,15 @@ export interface DownloadParts {
 }
 
 /** Where the chunks are stored. */
-export interface ChunkDestination {
+interface ChunkDestination {
   readonly store: ChunkStore
   /** Called when all chunks are stored. */
   finish(): Promise<void>
   /** Called when there are no readers or writers left. */
   close(): Promise<void>
 }
+
+export type OpenStore = (list: ChunkList, options: FetchOptions) => Promise<ChunkDestination>
 
 interface DownloadRequest {
   readonly run: RunId
@@ -106,22 +108,17 @@ export class Download {
   /** How many of the needed chunks are still missing. */
   #missing = 0
   #isFinished = false
-  #finish: () => void = () => {}
-  #fail: (error: Error) => void = () => {}
-  readonly #done = new Promise<void>((resolve, reject) => {
-    this.#finish = resolve
-    this.#fail = reject
-  })
+  readonly #done = Promise.withResolvers<void>()
 
   constructor(
     private readonly parts: DownloadParts,
     private readonly request: DownloadRequest,
-    private readonly openStore: (list: ChunkList) => Promise<ChunkDestination>,
+    private readonly openStore: OpenStore,
     private readonly options: FetchOptions,
   ) {
     this.#queue = [...request.donors]
     for (const donor of request.donors) this.#known.add(donor)
-    this.#done.catch(() => {})
+    this.#done.promise.catch(() => {})
   }
 
   /** Resolves when the content is complete and stored. */
@@ -130,7 +127,7 @@ export class Download {
     const hedge = setTimeout(() => this.#current === null && this.#startNextDonor(), hedgeMs)
     try {
       this.#startNextDonor()
-      await this.#done
+      await this.#done.promise
       await this.#current?.destination.finish()
     } finally {
       clearInterval(ticks)
@@ -144,7 +141,7 @@ export class Download {
   }
 
   fail(error: Error): void {
-    this.#fail(error)
+    this.#done.reject(error)
   }
 
   /** Called when another peer downloads this content, too. */
@@ -292,7 +289,7 @@ export class Download {
   async #open(list: ChunkList): Promise<ActiveDownload> {
     try {
       const { self, offers } = this.parts
-      const destination = await this.openStore(list)
+      const destination = await this.openStore(list, this.options)
       const release = () => void destination.close().catch(() => {})
       const local = LocalContent.partial(list, destination.store, release)
       const settled = copyOf(local.held)
@@ -361,7 +358,7 @@ export class Download {
     // The last chunk may be shorter.
     const bytes = this.#missing === 0 ? total : Math.max(0, total - this.#missing * chunkBytes)
     this.options.progress?.({ bytes, total, donors: this.#streams.size })
-    if (this.#missing === 0) this.#finish()
+    if (this.#missing === 0) this.#done.resolve()
   }
 
   /** Requests overdue chunks from other donors, and fails the download if nothing arrives any more. */

@@ -5,10 +5,9 @@ import type { Hash, PeerId, RunId } from '../../base/ids.js'
 import { UserError } from '../../base/user-error.js'
 import { isLarge } from '../../protocol/outer/memory.js'
 import type { BulkName, Fetched, FetchOptions, FetchProgress } from '../../protocol/ports/mesh.js'
-import type { ChunkList } from './chunk-list.js'
 import { FileStore, MemoryStore, MIN_RESUMABLE_BYTES } from './chunk-store.js'
 import { ChunkThread } from './chunk-thread.js'
-import { type ChunkDestination, Download, type DownloadParts } from './download.js'
+import { Download, type DownloadParts, type OpenStore } from './download.js'
 import { viewOf } from './offers.js'
 
 export interface FetcherParts extends DownloadParts {
@@ -39,26 +38,22 @@ export class Fetcher {
    * @throws UserError with the answers of all donors
    */
   fetch(...request: Request): Promise<Uint8Array> {
-    return this.#fetch(() => false, ...request) as Promise<Uint8Array>
+    return this.#fetch(request, () => false) as Promise<Uint8Array>
   }
 
   /** Like `fetch`, but leaves a large content in its file. */
   fetchLarge(...request: Request): Promise<Fetched> {
-    return this.#fetch((bytes) => isLarge(bytes / Float32Array.BYTES_PER_ELEMENT), ...request)
+    return this.#fetch(request, (bytes) => isLarge(bytes / Float32Array.BYTES_PER_ELEMENT))
   }
 
-  async #fetch(
-    staysInFile: (bytes: number) => boolean,
-    ...[run, name, donors, expected, options = {}]: Request
-  ): Promise<Fetched> {
+  async #fetch(request: Request, staysInFile: (bytes: number) => boolean): Promise<Fetched> {
     let fetched: Fetched = new Uint8Array(0)
-    const openStore = async (list: ChunkList): Promise<ChunkDestination> => {
+    const openStore: OpenStore = async (list, { deltaBase }) => {
       const { folder } = this.parts
       const isKept = folder !== null && list.bytes >= MIN_RESUMABLE_BYTES
       const file = isKept ? await FileStore.open(list, join(folder, list.name), this.#thread) : null
       const store = file !== null && staysInFile(list.bytes) ? file : new MemoryStore(list, file)
       if (store instanceof MemoryStore) await store.load()
-      const { deltaBase } = options
       if (deltaBase !== undefined)
         await store.adopt(typeof deltaBase === 'function' ? deltaBase(list.bytes) : viewOf(deltaBase))
       const finish = async () => {
@@ -67,7 +62,7 @@ export class Fetcher {
       }
       return { store, finish, close: async () => file?.close() }
     }
-    await this.#run(run, name, donors, expected, openStore, options)
+    await this.#run(request, openStore)
     return fetched
   }
 
@@ -80,11 +75,11 @@ export class Fetcher {
     path: string,
     options: FetchOptions = {},
   ): Promise<void> {
-    const openStore = async (list: ChunkList): Promise<ChunkDestination> => {
+    const openStore: OpenStore = async (list) => {
       const store = await FileStore.open(list, path, this.#thread)
       return { store, finish: () => store.finish(), close: () => store.close() }
     }
-    await this.#run(run, name, donors, expected, openStore, options)
+    await this.#run([run, name, donors, expected, options], openStore)
   }
 
   /**
@@ -118,14 +113,7 @@ export class Fetcher {
     }
   }
 
-  async #run(
-    run: RunId,
-    name: BulkName,
-    donors: readonly PeerId[],
-    expected: Hash | null,
-    openStore: (list: ChunkList) => Promise<ChunkDestination>,
-    options: FetchOptions,
-  ): Promise<void> {
+  async #run([run, name, donors, expected, options = {}]: Request, openStore: OpenStore): Promise<void> {
     if (this.#closed) throw new Error('the network is closed')
     const what = describe(name)
     if (donors.length === 0) throw cannotFetch(what, 'no donors were given')

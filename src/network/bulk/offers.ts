@@ -61,12 +61,10 @@ export class Offers {
     const partial = content === null ? undefined : this.#partial.get(content)
     if (partial !== undefined) return { local: partial, release: partial.use() }
     const key = JSON.stringify(name)
-    let opened = this.#complete.get(key)
-    if (opened === undefined) {
+    const opened = this.#complete.getOrInsertComputed(key, () => {
       const waiting = new Set<() => void>()
-      opened = { local: this.#open(name, waiting), waiting }
-      this.#complete.set(key, opened)
-    }
+      return { local: this.#open(name, waiting), waiting }
+    })
     const forget = () => {
       if (this.#complete.get(key) === opened) this.#complete.delete(key)
     }

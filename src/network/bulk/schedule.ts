@@ -8,6 +8,7 @@
 // Towards the end, a chunk requested from a slow donor is also requested from one that would deliver it in
 // less than half the time. Such duplicates are rare.
 import type { PeerId } from '../../base/ids.js'
+import { shuffled } from '../shuffled.js'
 import type { ChunkSet } from './chunk-list.js'
 
 /** Limit on duplicate requests: a fixed number plus a share of all chunks. */
@@ -51,7 +52,7 @@ export class Schedule {
     this.#held = held
     this.#askers = Array.from({ length: held.count }, () => new Set())
     this.#holders = new Array<number>(held.count).fill(0)
-    this.#order = shuffled(held.count, random)
+    this.#order = shuffled(this.#holders.keys(), random)
   }
 
   get isComplete(): boolean {
@@ -177,13 +178,4 @@ export class Schedule {
     }
     return best
   }
-}
-
-function shuffled(count: number, random: () => number): number[] {
-  const order = Array.from({ length: count }, (_, index) => index)
-  for (let i = count - 1; i > 0; i--) {
-    const j = Math.floor(random() * (i + 1))
-    ;[order[i], order[j]] = [order[j], order[i]]
-  }
-  return order
 }

@@ -1,14 +1,14 @@
 // Finds two processes that run as the same peer, as happens when a machine or its run folder is cloned. They cannot
 // dial each other, so a member that is connected to both passes a proof from the earlier one to the later one.
 // The proof takes the peer's private key, so no member can stop another by merely claiming that it has a duplicate.
-import type { Connection, Stream } from '@libp2p/interface'
+import type { Connection } from '@libp2p/interface'
 import * as z from 'zod'
-import { type PeerId, peerId } from '../../base/ids.js'
+import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
-import { asError, messageOf } from '../errors.js'
+import { messageOf } from '../errors.js'
 import type { Meter } from '../flow/meter.js'
 import { ipOf, isDirect } from '../reach/paths.js'
-import { readFrame, request, writeFrame } from './request-response.js'
+import { type Respond, readFrame, request } from './request-response.js'
 
 export const DUPLICATES_PROTOCOL = '/skein/duplicates/1'
 /**
@@ -65,15 +65,7 @@ export class Duplicates {
     for (const timer of this.#timers.values()) clearTimeout(timer)
   }
 
-  readonly handle = async (stream: Stream, connection: Connection): Promise<void> => {
-    this.options.meter.attach(stream, peerId(connection.remotePeer.toString()), 'control')
-    try {
-      await writeFrame(stream, this.answer(await readFrame(stream, questionSchema)))
-      await stream.close()
-    } catch (error) {
-      stream.abort(asError(error))
-    }
-  }
+  readonly respond: Respond = async (stream) => this.answer(await readFrame(stream, questionSchema))
 
   answer(question: Question): Instance | string | null {
     switch (question.kind) {

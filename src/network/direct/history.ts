@@ -1,12 +1,10 @@
 // History: a member asks another for what its copy of the run's history lacks.
 
-import type { Connection, Stream } from '@libp2p/interface'
-import { peerId } from '../../base/ids.js'
+import type { Connection } from '@libp2p/interface'
 import type { HistoryAnswer, HistoryRequest, HistorySource } from '../../protocol/ports/history.js'
 import { historyAnswerSchema, historyRequestSchema } from '../../protocol/wire/history.js'
-import { asError } from '../errors.js'
 import type { Meter } from '../flow/meter.js'
-import { readFrame, request, writeFrame } from './request-response.js'
+import { type Respond, readFrame, request } from './request-response.js'
 
 export const HISTORY_PROTOCOL = '/skein/history/1'
 
@@ -20,15 +18,8 @@ export class HistoryProtocol {
     return request(connection, HISTORY_PROTOCOL, question, historyAnswerSchema, this.meter)
   }
 
-  readonly handle = async (stream: Stream, connection: Connection): Promise<void> => {
-    const from = peerId(connection.remotePeer.toString())
-    this.meter.attach(stream, from, 'control')
-    try {
-      const question = await readFrame(stream, historyRequestSchema)
-      if (this.source !== null) await writeFrame(stream, await this.source(from, question))
-      await stream.close()
-    } catch (error) {
-      stream.abort(asError(error))
-    }
+  readonly respond: Respond = async (stream, from) => {
+    const question = await readFrame(stream, historyRequestSchema)
+    return this.source?.(from, question)
   }
 }

@@ -6,6 +6,7 @@ import type { Address } from '../../protocol/core/messages.js'
 import { isForBrowsers } from '../../protocol/ports/paths.js'
 import { addressesSchema, MAX_ADDRESS_CHARS, peerIdSchema } from '../../protocol/wire/fields.js'
 import type { Meter } from '../flow/meter.js'
+import { shuffled } from '../shuffled.js'
 import { request, writeFrame } from './request-response.js'
 
 export const PEERS_PROTOCOL = '/skein/peers/1'
@@ -18,7 +19,8 @@ const MAX_ADDRESSES = 4
 const peersSchema = z.array(z.strictObject({ peer: peerIdSchema, addresses: addressesSchema })).max(MAX_PEERS)
 
 export class PeerExchange {
-  #source: (() => readonly Address[]) | null = null
+  /** The peers to share. */
+  source: () => readonly Address[] = () => []
 
   constructor(
     private readonly protocol: string,
@@ -33,11 +35,6 @@ export class PeerExchange {
     /** The connected peers. The source may not know members yet that have only just joined. */
     private readonly connected: () => readonly PeerId[],
   ) {}
-
-  /** Sets the source of the peers to share. */
-  tell(source: () => readonly Address[]): void {
-    this.#source = source
-  }
 
   /** Asks another peer. Rejects if the answer is missing or malformed. */
   request(connection: Connection): Promise<readonly Address[]> {
@@ -61,10 +58,10 @@ export class PeerExchange {
   #others(asker: PeerId, canDial: (address: string) => boolean): readonly Address[] {
     const connected = this.connected().filter((peer) => this.mayDial(peer))
     const known = new Map(connected.map((peer): [PeerId, readonly string[]] => [peer, []]))
-    for (const { peer, addresses } of this.#source?.() ?? []) known.set(peer, addresses)
+    for (const { peer, addresses } of this.source()) known.set(peer, addresses)
     known.delete(asker)
     // In the order of admission, every joiner would dial the same few.
-    return shuffled([...known])
+    return shuffled(known)
       .map(([peer, addresses]) => {
         const fitting = this.addressesOf(peer, addresses).filter(
           (address) => address.length <= MAX_ADDRESS_CHARS && canDial(address),
@@ -75,9 +72,3 @@ export class PeerExchange {
       .slice(0, MAX_PEERS)
   }
 }
-
-const shuffled = <Item>(items: readonly Item[]): Item[] =>
-  items
-    .map((item) => ({ item, key: Math.random() }))
-    .sort((a, b) => a.key - b.key)
-    .map(({ item }) => item)

@@ -1,8 +1,7 @@
 // Placement: a joining peer asks which cluster it belongs to.
 
-import type { Connection, Stream } from '@libp2p/interface'
+import type { Connection } from '@libp2p/interface'
 import * as z from 'zod'
-import { peerId } from '../../base/ids.js'
 import {
   maxCandidates,
   maxSubnets,
@@ -14,10 +13,9 @@ import {
 } from '../../protocol/ports/placement.js'
 import { name as nameSchema } from '../../protocol/swarmfile/values.js'
 import { addressesSchema, hashSchema, name, peerIdSchema } from '../../protocol/wire/fields.js'
-import { asError } from '../errors.js'
 import type { Meter } from '../flow/meter.js'
 import type { CurrentRun } from '../joined-run.js'
-import { readFrame, request, writeFrame } from './request-response.js'
+import { type Respond, readFrame, request } from './request-response.js'
 
 export const PLACEMENT_PROTOCOL = '/skein/placement/1'
 
@@ -64,16 +62,9 @@ export class PlacementProtocol {
     return request(connection, PLACEMENT_PROTOCOL, [this.run.entered(), asked], answerSchema, this.meter)
   }
 
-  readonly handle = async (stream: Stream, connection: Connection): Promise<void> => {
-    const from = peerId(connection.remotePeer.toString())
-    this.meter.attach(stream, from, 'control')
-    try {
-      // Peers of different open runs may be connected.
-      const [, asked] = await readFrame(stream, z.tuple([z.literal(this.run.entered()), requestSchema]))
-      await writeFrame(stream, this.source(from, asked))
-      await stream.close()
-    } catch (error) {
-      stream.abort(asError(error))
-    }
+  readonly respond: Respond = async (stream, from) => {
+    // Peers of different open runs may be connected.
+    const [, asked] = await readFrame(stream, z.tuple([z.literal(this.run.entered()), requestSchema]))
+    return this.source(from, asked)
   }
 }

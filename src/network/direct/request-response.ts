@@ -3,7 +3,7 @@ import type { Connection, Stream } from '@libp2p/interface'
 import * as lengthPrefixed from 'it-length-prefixed'
 import { pipe } from 'it-pipe'
 import type * as z from 'zod'
-import { peerId } from '../../base/ids.js'
+import { type PeerId, peerId } from '../../base/ids.js'
 import { CONTROL_CAP_BYTES, decode, encode } from '../../protocol/wire/codec.js'
 import { asError } from '../errors.js'
 import type { Meter } from '../flow/meter.js'
@@ -41,6 +41,24 @@ export async function request<Answer>(
     signal.removeEventListener('abort', abort)
   }
 }
+
+/** Reads a request, and returns its response; undefined to close the stream without one. */
+export type Respond = (stream: Stream, from: PeerId, connection: Connection) => Promise<unknown>
+
+/** A handler for libp2p. It aborts the stream if the peer is gone, or its request is malformed. */
+export const responder =
+  (respond: Respond, meter: Meter | null) =>
+  async (stream: Stream, connection: Connection): Promise<void> => {
+    const from = peerId(connection.remotePeer.toString())
+    meter?.attach(stream, from, 'control')
+    try {
+      const response = await respond(stream, from, connection)
+      if (response !== undefined) await writeFrame(stream, response)
+      await stream.close()
+    } catch (error) {
+      stream.abort(asError(error))
+    }
+  }
 
 /** Writes one frame. */
 export async function writeFrame(stream: Stream, value: unknown): Promise<void> {

@@ -51,8 +51,7 @@ export class StepsProtocol implements StepChannel {
   send(to: PeerId, message: StepMessage, stale?: AbortSignal): boolean {
     const connection = this.connectionTo(to)
     if (connection === undefined) return false
-    const outbox = this.#outboxes.get(to) ?? { queue: pLimit(1) }
-    this.#outboxes.set(to, outbox)
+    const outbox = this.#outboxes.getOrInsertComputed(to, () => ({ queue: pLimit(1) }))
     const { meter, budget } = this.flow
     const write = async () => {
       if (stale?.aborted) return

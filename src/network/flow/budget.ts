@@ -35,6 +35,15 @@ interface PeerBudget {
   readonly waiting: Set<() => void>
 }
 
+const newBudget = (): PeerBudget => ({
+  window: new CongestionWindow(),
+  stream: null,
+  opening: false,
+  unprobedBytes: 0,
+  retryAtMs: 0,
+  waiting: new Set(),
+})
+
 const now = () => performance.now()
 const tokenBucket = (rate: number | null): TokenBucket | null =>
   rate === null ? null : new TokenBucket(rate, now())
@@ -44,27 +53,23 @@ export class Budget {
   readonly #own = new WeakSet<Stream>()
   readonly #upload: TokenBucket | null
   readonly #download: TokenBucket | null
-  #attach: (stream: Stream, peer: PeerId, purpose: Purpose) => void = () => {}
   #closed = false
 
   constructor(
     caps: Caps,
     private readonly connectionTo: (peer: PeerId) => Connection | undefined,
+    /** Meters the streams that carry probes, too. */
+    private readonly attach: (stream: Stream, peer: PeerId, purpose: Purpose) => void,
   ) {
     this.#upload = tokenBucket(caps.uploadBytesPerSecond)
     this.#download = tokenBucket(caps.downloadBytesPerSecond)
-  }
-
-  /** @param attach meters the streams that carry probes, too */
-  useMeter(attach: (stream: Stream, peer: PeerId, purpose: Purpose) => void): void {
-    this.#attach = attach
   }
 
   /** Called for everything that is sent. */
   sent(peer: PeerId, purpose: Purpose, stream: Stream, bytes: number): void {
     this.#upload?.take(bytes, now())
     if (purpose === 'control' || this.#own.has(stream) || this.#closed) return
-    const state = this.#stateOf(peer)
+    const state = this.#peers.getOrInsertComputed(peer, newBudget)
     if (state.stream === null) this.#open(peer, state, bytes)
     else if (state.window.send(bytes)) this.#sendProbe(state)
   }
@@ -119,7 +124,7 @@ export class Budget {
   /** The receiving end: echoes every probe at once. */
   readonly handle = async (stream: Stream, connection: Connection): Promise<void> => {
     this.#own.add(stream)
-    this.#attach(stream, peerId(connection.remotePeer.toString()), 'control')
+    this.attach(stream, peerId(connection.remotePeer.toString()), 'control')
     try {
       for await (const { byteLength } of source(stream)) {
         stream.send(new Uint8Array(byteLength))
@@ -142,22 +147,6 @@ export class Budget {
     this.#closed = true
     for (const state of this.#peers.values()) wake(state)
     this.#peers.clear()
-  }
-
-  #stateOf(peer: PeerId): PeerBudget {
-    let state = this.#peers.get(peer)
-    if (state === undefined) {
-      state = {
-        window: new CongestionWindow(),
-        stream: null,
-        opening: false,
-        unprobedBytes: 0,
-        retryAtMs: 0,
-        waiting: new Set(),
-      }
-      this.#peers.set(peer, state)
-    }
-    return state
   }
 
   #sendProbe(state: PeerBudget): void {
@@ -193,7 +182,7 @@ export class Budget {
     if (connection === undefined) throw new Error('not connected')
     const stream = await connection.newStream(ECHO_PROTOCOL, { runOnLimitedConnection: true })
     this.#own.add(stream)
-    this.#attach(stream, peer, 'bulk')
+    this.attach(stream, peer, 'bulk')
     stream.send(Uint8Array.of(0))
     for await (const { byteLength } of source(stream)) {
       if (state.stream === null) {

@@ -39,6 +39,7 @@ export class CongestionWindow {
   #sent = 0
   #arrived = 0
   #probedAt = 0
+  /** The shortest round trip so far in ms; infinite before the first. */
   #roundTripMs = Number.POSITIVE_INFINITY
   #rates: number[] = []
   #isGrowing = false
@@ -59,11 +60,6 @@ export class CongestionWindow {
     if (this.#rates.length === 0) return null
     const best = [...this.#rates].sort((a, b) => b - a)
     return best[this.#isGrowing ? 0 : Math.min(1, best.length - 1)]
-  }
-
-  /** The shortest round trip so far in ms; infinite before the first. */
-  get roundTripMs(): number {
-    return this.#roundTripMs
   }
 
   get budget(): number {

@@ -31,11 +31,12 @@ export class Flow {
 
   constructor({ links, sharedLine, cluster, caps, connectionTo, heardFrom, passed }: FlowOptions) {
     this.links = new Links(links, cluster, sharedLine)
-    this.budget = new Budget(caps, connectionTo)
+    this.budget = new Budget(caps, connectionTo, (stream, peer, purpose) =>
+      this.meter.attach(stream, peer, purpose),
+    )
     this.#traffic = new TrafficCounter((peer) => this.links.crosses(peer), passed)
     const addressOf = (peer: PeerId) => connectionTo(peer)?.remoteAddr.toString() ?? ''
     this.meter = new Meter(this.#traffic, this.links, this.budget, heardFrom, addressOf)
-    this.budget.useMeter((stream, peer, purpose) => this.meter.attach(stream, peer, purpose))
   }
 
   /** Accounts for bytes that this peer relays. Returns how long to wait before relaying more, in ms. */

@@ -96,11 +96,7 @@ export class Links {
   }
 
   #queueTo(peer: PeerId, link: Rate | null): LinkQueue {
-    let queue = this.#queues.get(peer)
-    if (queue === undefined) {
-      queue = new LinkQueue(this.#sharedLineTo(peer))
-      this.#queues.set(peer, queue)
-    }
+    const queue = this.#queues.getOrInsertComputed(peer, () => new LinkQueue(this.#sharedLineTo(peer)))
     if (link !== null) queue.rate = link
     return queue
   }

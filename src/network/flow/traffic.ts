@@ -7,13 +7,15 @@ interface Passed {
   received: number
 }
 
+const nothingPassed = (): Passed => ({ sent: 0, received: 0 })
+
 export class TrafficCounter {
   readonly #sent: Record<Purpose, number> = { control: 0, gossip: 0, bulk: 0 }
   readonly #received: Record<Purpose, number> = { control: 0, gossip: 0, bulk: 0 }
   /** Traffic per connected peer, because a peer's cluster may become known only after its first messages. */
   readonly #with = new Map<PeerId, Passed>()
   /** Inter-cluster traffic of peers that have disconnected, and that of relays. */
-  readonly #crossed: Passed = { sent: 0, received: 0 }
+  readonly #crossed = nothingPassed()
 
   constructor(
     private readonly crosses: (peer: PeerId) => boolean,
@@ -64,11 +66,6 @@ export class TrafficCounter {
   }
 
   #between(peer: PeerId): Passed {
-    let passed = this.#with.get(peer)
-    if (passed === undefined) {
-      passed = { sent: 0, received: 0 }
-      this.#with.set(peer, passed)
-    }
-    return passed
+    return this.#with.getOrInsertComputed(peer, nothingPassed)
   }
 }

@@ -119,12 +119,7 @@ export class Assembler extends EventEmitter<Events> {
   }
 
   #author(author: PeerId): Author {
-    let record = this.#authors.get(author)
-    if (record === undefined) {
-      record = { open: new Map(), early: [] }
-      this.#authors.set(author, record)
-    }
-    return record
+    return this.#authors.getOrInsertComputed(author, () => ({ open: new Map(), early: [] }))
   }
 
   #stored(author: PeerId, entry: Open): void {

@@ -63,9 +63,7 @@ export class SmallMessageCache {
     for (const key of this.#history.slice(0, this.announcedHeartbeats).flat()) {
       const cached = this.msgs.get(key)
       if (cached === undefined || !topics.has(cached.message.topic)) continue
-      const ofTopic = ids.get(cached.message.topic) ?? []
-      ofTopic.push(cached.id.msgId)
-      ids.set(cached.message.topic, ofTopic)
+      ids.getOrInsert(cached.message.topic, []).push(cached.id.msgId)
     }
     return ids
   }

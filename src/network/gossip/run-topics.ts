@@ -45,14 +45,10 @@ export class RunTopics {
 
   /** The topic's name. Also registers the topic, so that its messages are decoded. */
   #name(topic: Topic): string {
-    const run = this.run.entered()
-    const name = topicName(run, topic)
-    this.gossip.allow(name, (sender, author, bytes) => {
-      const origin = { run, sender, author }
-      return topic.kind === 'gradients'
-        ? this.inbound.gradientFrame(bytes, origin)
-        : this.inbound.gossipMessage(bytes, origin)
-    })
+    const name = topicName(this.run.entered(), topic)
+    this.gossip.allow(name, (sender, author, bytes) =>
+      this.inbound.decodeGossip(topic, sender, author, bytes),
+    )
     return name
   }
 }

@@ -4,9 +4,9 @@ import { createSocket } from 'node:dgram'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { connect } from 'node:net'
-import { networkInterfaces } from 'node:os'
 import type { NodeAddress } from 'hyperdht'
 import type { Cause } from '../../protocol/ports/probe.js'
+import { ownIps } from '../reach/paths.js'
 import { causes } from './causes.js'
 
 const ANSWER_MS = 2_000
@@ -14,7 +14,8 @@ const ANSWER_MS = 2_000
 const WEB_PORT = 443
 
 export async function whySilent(bootstrap: readonly NodeAddress[]): Promise<Cause> {
-  if (hasOnlyIpv6()) return causes.noIpv4
+  const own = ownIps()
+  if (own.length > 0 && own.every((ip) => ip.includes(':'))) return causes.noIpv4
   // The library's own nodes are written as IP@NAME.
   const found = await Promise.allSettled(
     bootstrap.map(async ({ host, port }) => ({ ...(await lookup(host.split('@')[0], { family: 4 })), port })),
@@ -23,14 +24,6 @@ export async function whySilent(bootstrap: readonly NodeAddress[]): Promise<Caus
   if (nodes.length === 0) return causes.unknownName
   const verdicts = await Promise.all(nodes.map(({ address, port }) => isUdpBlocked(address, port)))
   return verdicts.includes(true) ? causes.blockedUdp : causes.noDht
-}
-
-/** Addresses that every link has lead nowhere. */
-function hasOnlyIpv6(): boolean {
-  const own = Object.values(networkInterfaces())
-    .flatMap((addresses = []) => addresses)
-    .filter(({ internal, address }) => !internal && !/^(fe80:|169\.254\.)/.test(address))
-  return own.length > 0 && own.every(({ family }) => family === 'IPv6')
 }
 
 /** A machine that is up answers TCP, if only by refusing it. If its node is not running, it refuses UDP too. */

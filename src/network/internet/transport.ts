@@ -21,6 +21,7 @@ import { anotherPeerAnswers, asError } from '../errors.js'
 import { identityOf } from '../identity.js'
 import { isDirect } from '../reach/paths.js'
 import { peerOf } from '../reach/reconnect-queue.js'
+import { shuffled } from '../shuffled.js'
 import { dialByKeyTimeoutMs, dialTimeoutMs } from '../transports.js'
 import { callerAddress, keyIn } from './address.js'
 import { DhtConnection } from './connection.js'
@@ -122,10 +123,7 @@ export class InternetTransport implements Transport {
     if (this.#isMember || this.#stopped.signal.aborted) return
     this.#seeking = setTimeout(async () => {
       const found = isConnected() ? [] : await this.#node.membersOf(run, MEMBERS.found).catch(() => [])
-      const shuffled = found
-        .map((address) => ({ address, rank: Math.random() }))
-        .sort((a, b) => a.rank - b.rank)
-      for (const { address } of shuffled.slice(0, MEMBERS.dialed))
+      for (const address of shuffled(found).slice(0, MEMBERS.dialed))
         this.#connect(multiaddr(address), run).catch(() => {})
       this.seek(run, isConnected)
     }, SEEK_MS)

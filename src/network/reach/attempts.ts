@@ -5,6 +5,17 @@ import type { Attempt } from '../../protocol/ports/paths.js'
 /** How many addresses to remember. The oldest is forgotten first. */
 const MAX_ADDRESSES = 256
 
+/** Starts the clock of a dial. Returns a function that describes the attempt once it is over. */
+export function beginAttempt(dialed: Pick<Attempt, 'peer' | 'address' | 'by'>) {
+  const startedMs = performance.now()
+  return (outcome: Attempt['outcome'], reason = ''): Attempt => ({
+    ...dialed,
+    outcome,
+    reason,
+    ms: Math.round(performance.now() - startedMs),
+  })
+}
+
 export class Attempts {
   readonly #last = new LRUCache<string, Attempt>({ max: MAX_ADDRESSES })
 

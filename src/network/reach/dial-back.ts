@@ -1,14 +1,13 @@
 // Finds out whether a peer can be dialed: another peer that it is connected to dials it back at the IP
 // address seen there.
-import type { Connection, Stream } from '@libp2p/interface'
+import type { Connection } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import * as z from 'zod'
-import { peerId } from '../../base/ids.js'
 import type { DialBackResult } from '../../protocol/ports/probe.js'
 import { addressesSchema, MAX_ADDRESS_CHARS, MAX_ADDRESSES } from '../../protocol/wire/fields.js'
 import { withoutPeer } from '../address.js'
-import { readFrame, request, writeFrame } from '../direct/request-response.js'
-import { asError, dialFailure } from '../errors.js'
+import { type Respond, readFrame, request } from '../direct/request-response.js'
+import { dialFailure } from '../errors.js'
 import type { Meter } from '../flow/meter.js'
 import type { ExactDial } from './exact-dialer.js'
 import { ipOf, isRelayed, pathKind } from './paths.js'
@@ -26,35 +25,20 @@ const calledBackSchema = z.strictObject({
   reason: z.string().max(MAX_REASON_CHARS),
 })
 
-export class DialBack {
-  constructor(
-    private readonly dial: ExactDial,
-    /** Null if traffic is not metered. */
-    private readonly meter: Meter | null,
-  ) {}
-
-  /**
-   * Dials back only to the IP address that the request came from. Otherwise a peer could make this one dial
-   * third parties.
-   */
-  readonly handle = async (stream: Stream, connection: Connection): Promise<void> => {
-    this.meter?.attach(stream, peerId(connection.remotePeer.toString()), 'control')
-    try {
-      await writeFrame(stream, await this.#dialBack(connection, await readFrame(stream, addressesSchema)))
-      await stream.close()
-    } catch (error) {
-      stream.abort(asError(error))
-    }
-  }
-
-  async #dialBack(asker: Connection, announced: readonly string[]): Promise<DialBackResult> {
-    const addresses = addressesAt(asker, announced)
+/**
+ * Dials back only to the IP address that the request came from. Otherwise a peer could make this one dial
+ * third parties.
+ */
+export const dialingBack =
+  (dial: ExactDial): Respond =>
+  async (stream, _from, asker): Promise<DialBackResult> => {
+    const addresses = addressesAt(asker, await readFrame(stream, addressesSchema))
     if (isRelayed(asker.remoteAddr) || pathKind(asker.remoteAddr) === 'punched')
       return { at: null, reason: 'it is not directly connected, so its address is unknown' }
     if (addresses.length === 0) return { at: null, reason: 'it does not listen on any port' }
     const signal = AbortSignal.timeout(CALL_MS)
     try {
-      const connection = await this.dial(addresses.map(multiaddr), signal)
+      const connection = await dial(addresses.map(multiaddr), signal)
       const at = withoutPeer(connection.remoteAddr.toString())
       connection.close().catch((error) => connection.abort(error))
       return { at, reason: '' }
@@ -64,7 +48,6 @@ export class DialBack {
       return { at: null, reason: `no answer at ${where}: ${why}`.slice(0, MAX_REASON_CHARS) }
     }
   }
-}
 
 /**
  * Asks a connected peer to dial back. Rejects if the answer is missing or malformed.

@@ -3,7 +3,7 @@ import type { Connection } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { type PeerId, peerId } from '../../base/ids.js'
 import { UserError } from '../../base/user-error.js'
-import { type Attempt, withoutSecret } from '../../protocol/ports/paths.js'
+import { withoutSecret } from '../../protocol/ports/paths.js'
 import { addressFrom, incomplete } from '../address.js'
 import type { AdmissionControl } from '../admission/admission-control.js'
 import type { ConnectedPeers } from '../admission/connected-peers.js'
@@ -11,7 +11,7 @@ import type { Gater } from '../admission/connection-gater.js'
 import type { Connections } from '../connections.js'
 import { dialFailure } from '../errors.js'
 import { isWorthDialing } from '../transports.js'
-import type { Attempts } from './attempts.js'
+import { type Attempts, beginAttempt } from './attempts.js'
 import type { ReconnectQueue } from './reconnect-queue.js'
 
 export interface DialerOptions {
@@ -32,18 +32,15 @@ export class Dialer {
     const address = withoutSecret(given)
     const { connections, reconnectQueue, attempts } = this.parts
     const target = addressFrom(address)
-    const startedMs = performance.now()
-    const attempt = (peer: PeerId | null, outcome: Attempt['outcome'], reason: string): Attempt => {
-      return { peer, address, by: 'ticket', outcome, reason, ms: Math.round(performance.now() - startedMs) }
-    }
+    const ended = beginAttempt({ peer: null, address, by: 'ticket' })
     try {
       const { remotePeer } = await (isExact ? connections.dialExactly(target) : connections.dial(target))
       const peer = peerId(remotePeer.toString())
       reconnectQueue.markReached(peer, address)
-      attempts.note(attempt(peer, 'connected', ''))
+      attempts.note({ ...ended('connected'), peer })
       return peer
     } catch (error) {
-      attempts.note(attempt(null, 'failed', dialFailure(error)))
+      attempts.note(ended('failed', dialFailure(error)))
       if (error instanceof Error && error.name === 'NoValidAddressesError') throw incomplete(address)
       throw new UserError(
         'network',

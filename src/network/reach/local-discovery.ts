@@ -2,9 +2,9 @@
 // seconds and every other one answers, all by multicast, which keeps sixteen peers on a network busy with
 // little else. It also queries every network, even if the peer listens only on its own machine.
 import type { RemoteInfo } from 'node:dgram'
-import { networkInterfaces } from 'node:os'
 import { mdns } from '@libp2p/mdns'
 import multicastDns, { type MulticastDNS, type QueryPacket, type ResponsePacket } from 'multicast-dns'
+import { ownInterfaces } from './paths.js'
 
 const QUERY_MS = 10_000
 /** RFC 6762, section 6: the minimum interval between answers. */
@@ -71,5 +71,4 @@ export const localDiscovery =
   }
 
 /** Peers on this machine may answer from any of its addresses if they also listen on the network. */
-const isHere = ({ address }: RemoteInfo): boolean =>
-  Object.values(networkInterfaces()).some((all) => all?.some((own) => own.address === address))
+const isHere = ({ address }: RemoteInfo): boolean => ownInterfaces().some((own) => own.address === address)

@@ -18,8 +18,7 @@ export class PathThroughput {
 
   passed(peer: PeerId, bytes: number): void {
     const second = Math.floor(this.nowMs() / 1000)
-    const rate = this.#rates.get(peer) ?? { second, bytes: 0, past: new Map<number, number>() }
-    this.#rates.set(peer, rate)
+    const rate = this.#rates.getOrInsertComputed(peer, () => ({ second, bytes: 0, past: new Map() }))
     if (rate.second !== second) {
       rate.past.set(rate.second, rate.bytes)
       for (const old of rate.past.keys()) if (old < second - WINDOW_S) rate.past.delete(old)

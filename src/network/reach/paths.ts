@@ -184,9 +184,20 @@ export function isOnOtherPrivateNetwork(address: string): boolean {
   return isIP(ip) !== 0 && isPrivateIp(ip) && !isIn(loopback, ip) && !isIn(ownNetworks(), ip)
 }
 
+export const ownInterfaces = () => Object.values(networkInterfaces()).flatMap((all) => all ?? [])
+
+/**
+ * The machine's addresses on its networks. Leaves out link-local ones, which interfaces assign to themselves
+ * before they are connected.
+ */
+export const ownIps = (): readonly string[] =>
+  ownInterfaces()
+    .filter(({ address, internal }) => !internal && !/^(fe80:|169\.254\.)/.test(address))
+    .map(({ address }) => address)
+
 function ownNetworks(): BlockList {
   const list = new BlockList()
-  for (const { address, cidr, family } of Object.values(networkInterfaces()).flatMap((all) => all ?? [])) {
+  for (const { address, cidr, family } of ownInterfaces()) {
     const bits = Number(cidr?.split('/')[1])
     if (Number.isInteger(bits)) list.addSubnet(address, bits, family === 'IPv6' ? 'ipv6' : 'ipv4')
   }

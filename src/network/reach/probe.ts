@@ -172,33 +172,31 @@ export class NetworkProbe implements Probe {
 /** A stream whose other end echoes everything. */
 class EchoStream {
   #outstanding = 0
-  #isBack: () => void = () => {}
-  #isGone: (error: Error) => void = () => {}
+  #back: PromiseWithResolvers<void> | undefined
 
   constructor(private readonly stream: Stream) {
     stream.addEventListener('message', ({ data }) => {
       this.#outstanding -= data.byteLength
-      if (this.#outstanding <= 0) this.#isBack()
+      if (this.#outstanding <= 0) this.#back?.resolve()
     })
-    stream.addEventListener('close', ({ error }) => this.#isGone(error ?? new Error('the stream was closed')))
+    stream.addEventListener('close', ({ error }) =>
+      this.#back?.reject(error ?? new Error('the stream was closed')),
+    )
   }
 
   /** Resolves with the time until everything has been echoed, in ms. */
   async send(bytes: number): Promise<number> {
     const startedMs = performance.now()
     this.#outstanding = bytes
-    const back = new Promise<void>((resolve, reject) => {
-      this.#isBack = resolve
-      this.#isGone = reject
-    })
+    this.#back = Promise.withResolvers()
     // Avoids an unhandled rejection if the stream fails while data is still being sent.
-    back.catch(() => {})
+    this.#back.promise.catch(() => {})
     for (let sent = 0; sent < bytes; sent += PIECE_BYTES) {
       if (this.stream.writeStatus !== 'writable') break
       this.stream.send(new Uint8Array(Math.min(PIECE_BYTES, bytes - sent)))
       await waitForRoom(this.stream)
     }
-    await back
+    await this.#back.promise
     return performance.now() - startedMs
   }
 }

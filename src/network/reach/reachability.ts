@@ -1,7 +1,7 @@
 // Keeps this peer reachable from other networks: holds relay reservations, finds members through the DHT, and
 // replaces relayed connections with direct ones.
 
-import { networkInterfaces } from 'node:os'
+import { setTimeout as pause } from 'node:timers/promises'
 import type { Connection, PeerInfo } from '@libp2p/interface'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { Libp2p } from 'libp2p'
@@ -15,7 +15,7 @@ import { type Certificate, CertificateWatch } from './certificate.js'
 import { dialExactly } from './exact-dialer.js'
 import { listenOnIpv6 } from './ipv6-listeners.js'
 import type { PathThroughput } from './path-throughput.js'
-import { pathKind, portOf } from './paths.js'
+import { ownIps, pathKind, portOf } from './paths.js'
 import type { Reach } from './reach.js'
 import { type MemberConnections, MemberRelays } from './relays/member-relays.js'
 import { RelayListeners } from './relays/relay-listeners.js'
@@ -118,7 +118,8 @@ export class Reachability {
     this.#watchCertificate()
     this.#networkChanges.start()
     const reserved = this.#reservations.start()
-    if (reach.options.relays.length > 0) await Promise.race([reserved, timeout(RELAY_TIMEOUT_MS)])
+    if (reach.options.relays.length > 0)
+      await Promise.race([reserved, pause(RELAY_TIMEOUT_MS, undefined, { ref: false })])
   }
 
   /** Called for every new connection. */
@@ -247,12 +248,6 @@ export function pathsOf(
   })
 }
 
-function timeout(ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, ms).unref()
-  })
-}
-
 const CHECK_MS = 1_000
 
 /** Detects that this machine has moved to another network, such as a different Wi-Fi, or has a new address. */
@@ -285,13 +280,3 @@ class NetworkChanges {
     if (now.some((ip) => !before.includes(ip))) this.addressAdded()
   }
 }
-
-/**
- * The machine's addresses on its networks. Leaves out link-local ones, which interfaces assign to themselves
- * before they are connected.
- */
-const ownIps = (): readonly string[] =>
-  Object.values(networkInterfaces())
-    .flatMap((all) => all ?? [])
-    .filter(({ address, internal }) => !internal && !/^(fe80:|169\.254\.)/.test(address))
-    .map(({ address }) => address)

@@ -9,6 +9,7 @@ import { maxFullMesh } from '../../protocol/core/ledger/crowd.js'
 import type { Address } from '../../protocol/core/messages.js'
 import type { AddressSource, Attempt } from '../../protocol/ports/paths.js'
 import { dialFailure } from '../errors.js'
+import { beginAttempt } from './attempts.js'
 import { dialOrder, isDetour, sharingOrder } from './paths.js'
 
 /**
@@ -194,8 +195,7 @@ export class ReconnectQueue {
   }
 
   #record(peer: PeerId, addresses: readonly string[], by: AddressSource): KnownPeer {
-    const entry = this.#known.get(peer) ?? newEntry()
-    this.#known.set(peer, entry)
+    const entry = this.#known.getOrInsertComputed(peer, newEntry)
     for (const announced of addresses) {
       const address = `${withPeer(announced, peer)}`
       // Others may pass on outdated addresses, so only the peer itself can make a known address the newest
@@ -304,7 +304,7 @@ export class ReconnectQueue {
     by: AddressSource,
     timeoutMs: number,
   ): Promise<boolean> {
-    const startedMs = performance.now()
+    const ended = beginAttempt({ peer, address: address.toString(), by })
     const late = new AbortController()
     const timer = setTimeout(() => late.abort(), timeoutMs).unref()
     let reason = ''
@@ -317,8 +317,7 @@ export class ReconnectQueue {
     clearTimeout(timer)
     if (this.#closed) return false
     const outcome = reason === '' ? 'connected' : 'failed'
-    const ms = Math.round(performance.now() - startedMs)
-    this.options.attempted({ peer, address: address.toString(), by, outcome, reason, ms })
+    this.options.attempted(ended(outcome, reason))
     return outcome === 'connected'
   }
 

@@ -1,9 +1,10 @@
 // Asks STUN servers how they see the datagrams of one socket, which shows what the router in between does.
 import { randomBytes } from 'node:crypto'
 import { createSocket, type Socket } from 'node:dgram'
-import { networkInterfaces } from 'node:os'
+import { once } from 'node:events'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { ObservedAddress, ObservedAddresses } from '../../protocol/ports/probe.js'
+import { ownInterfaces } from './paths.js'
 import { BINDING_REQUEST, HEADER_BYTES, MAGIC_COOKIE, mappedAddress } from './stun.js'
 import { responderAt } from './webrtc.js'
 
@@ -22,10 +23,7 @@ export function stunServersAt(relays: readonly string[]): readonly string[] {
 /** Asks all servers from the same socket. Rejects if it cannot be opened. */
 export async function queryStunServers(responders: readonly string[]): Promise<ObservedAddresses> {
   const socket = createSocket('udp4')
-  await new Promise<void>((resolve, reject) => {
-    socket.once('error', reject)
-    socket.bind(0, () => resolve())
-  })
+  await once(socket.bind(0), 'listening')
   // A server that cannot be reached just gives no answer.
   socket.on('error', () => {})
   try {
@@ -69,7 +67,6 @@ function bindingRequest(): Uint8Array {
 }
 
 const ownAddresses = (): readonly string[] =>
-  Object.values(networkInterfaces())
-    .flatMap((all) => all ?? [])
+  ownInterfaces()
     .filter(({ family, internal }) => family === 'IPv4' && !internal)
     .map(({ address }) => address)

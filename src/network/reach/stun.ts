@@ -1,6 +1,7 @@
 // A minimal STUN server: tells peers the address and port that their datagrams come from (binding requests of
 // RFC 5389, nothing else). Two peers whose routers keep the port can then reach each other there.
-import { createSocket, type RemoteInfo, type Socket } from 'node:dgram'
+import { createSocket, type RemoteInfo } from 'node:dgram'
+import { once } from 'node:events'
 
 export const HEADER_BYTES = 20
 export const MAGIC_COOKIE = 0x2112a442
@@ -58,20 +59,15 @@ export interface StunResponder {
 }
 
 /** Listens on a UDP port on all IPv4 addresses of this machine. Rejects if the port is taken. */
-export function startStun(port: number): Promise<StunResponder> {
-  const socket: Socket = createSocket('udp4')
+export async function startStun(port: number): Promise<StunResponder> {
+  const socket = createSocket('udp4')
   socket.on('message', (request: Uint8Array, from: RemoteInfo) => {
     const answer = bindingAnswer(request, from.address, from.port)
     if (answer !== null) socket.send(answer, from.port, from.address)
   })
-  return new Promise((resolve, reject) => {
-    socket.once('error', reject)
-    socket.bind(port, '0.0.0.0', () => {
-      socket.removeListener('error', reject)
-      // Ignore send errors, as the peer will ask again.
-      socket.on('error', () => {})
-      socket.unref()
-      resolve({ port: socket.address().port, close: () => socket.close() })
-    })
-  })
+  await once(socket.bind(port, '0.0.0.0'), 'listening')
+  // Ignore send errors, as the peer will ask again.
+  socket.on('error', () => {})
+  socket.unref()
+  return { port: socket.address().port, close: () => socket.close() }
 }

@@ -8,6 +8,7 @@ import { type Attempt, isByKey, isByWebRtc, isForBrowsers } from '../../protocol
 import { BULK_PROTOCOL } from '../bulk/donor.js'
 import { dialFailure } from '../errors.js'
 import { dialTimeoutMs } from '../transports.js'
+import { beginAttempt } from './attempts.js'
 import type { ExactDial } from './exact-dialer.js'
 import {
   dialOrder,
@@ -167,18 +168,13 @@ export class Upgrades {
 
   /** Whether the peer was reached. */
   async #dial(peer: PeerId, addresses: Multiaddr[]): Promise<boolean> {
-    const startedMs = performance.now()
-    const attempted = (outcome: Attempt['outcome'], reason: string) => {
-      const ms = Math.round(performance.now() - startedMs)
-      const address = addresses[0].toString()
-      this.options.attempted({ peer, address, by: 'itself', outcome, reason, ms })
-    }
+    const ended = beginAttempt({ peer, address: addresses[0].toString(), by: 'itself' })
     try {
       await this.options.dial(addresses, AbortSignal.timeout(DIAL_MS))
-      attempted('connected', '')
+      this.options.attempted(ended('connected'))
       return true
     } catch (error) {
-      attempted('failed', dialFailure(error))
+      this.options.attempted(ended('failed', dialFailure(error)))
       return false
     }
   }

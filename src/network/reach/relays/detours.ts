@@ -1,17 +1,18 @@
 // Connects to a peer that cannot be dialed from here through a member that is connected to it, such as a cluster's login
 // node. The member's own connection may be a detour as well, which is how nodes behind two login nodes meet.
-import type { Connection, Stream } from '@libp2p/interface'
+import type { Connection } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import * as z from 'zod'
-import { type PeerId, peerId } from '../../../base/ids.js'
+import type { PeerId } from '../../../base/ids.js'
 import { maxFullMesh } from '../../../protocol/core/ledger/crowd.js'
 import type { Attempt } from '../../../protocol/ports/paths.js'
 import { peerIdSchema } from '../../../protocol/wire/fields.js'
 import type { ConnectedPeers } from '../../admission/connected-peers.js'
-import { readFrame, request, writeFrame } from '../../direct/request-response.js'
-import { asError, dialFailure } from '../../errors.js'
+import { type Respond, readFrame, request } from '../../direct/request-response.js'
+import { dialFailure } from '../../errors.js'
 import type { Meter } from '../../flow/meter.js'
 import { dialTimeoutMs } from '../../transports.js'
+import { beginAttempt } from '../attempts.js'
 import type { ExactDial } from '../exact-dialer.js'
 import { isRelayed } from '../paths.js'
 
@@ -45,16 +46,9 @@ export class Detours {
 
   constructor(private readonly options: DetourOptions) {}
 
-  readonly handle = async (stream: Stream, { remotePeer }: Connection): Promise<void> => {
-    const { meter, members } = this.options
-    meter.attach(stream, peerId(remotePeer.toString()), 'control')
-    try {
-      const connection = members.connectionTo(await readFrame(stream, peerIdSchema))
-      await writeFrame(stream, { relays: isUsable(connection) ? this.#relaysOn(connection) : null })
-      await stream.close()
-    } catch (error) {
-      stream.abort(asError(error))
-    }
+  readonly respond: Respond = async (stream) => {
+    const connection = this.options.members.connectionTo(await readFrame(stream, peerIdSchema))
+    return { relays: isUsable(connection) ? this.#relaysOn(connection) : null }
   }
 
   /** Takes the route with the fewest relays. Resolves with whether the peer is connected afterwards. */
@@ -70,23 +64,14 @@ export class Detours {
   async #dial(peer: PeerId, { through, relays }: Route): Promise<boolean> {
     const { dial, attempted } = this.options
     const address = `/p2p/${through}/p2p-circuit/p2p/${peer}`
-    const startedMs = performance.now()
-    const report = (outcome: Attempt['outcome'], reason: string) =>
-      attempted({
-        peer,
-        address,
-        by: 'exchange',
-        outcome,
-        reason,
-        ms: Math.round(performance.now() - startedMs),
-      })
+    const ended = beginAttempt({ peer, address, by: 'exchange' })
     try {
       this.#relays.set(await dial([multiaddr(address)], AbortSignal.timeout(dialTimeoutMs)), relays)
       this.#lastUsed = through
-      report('connected', '')
+      attempted(ended('connected'))
       return true
     } catch (error) {
-      report('failed', dialFailure(error))
+      attempted(ended('failed', dialFailure(error)))
       return false
     }
   }

@@ -7,10 +7,11 @@ import { preSharedKey } from '@libp2p/pnet'
 import { tcp } from '@libp2p/tcp'
 import { createLibp2p } from 'libp2p'
 import { type PeerId, peerId } from '../../../base/ids.js'
+import { responder } from '../../direct/request-response.js'
 import { muxer } from '../../flow/muxer.js'
 import { announcedAddresses, connectionSettings, identifySettings, startNode } from '../../node.js'
 import type { CertificateFiles } from '../certificate.js'
-import { DIAL_BACK_PROTOCOL, DialBack } from '../dial-back.js'
+import { DIAL_BACK_PROTOCOL, dialingBack } from '../dial-back.js'
 import { dialExactly, exactDialer } from '../exact-dialer.js'
 import { isRelayed } from '../paths.js'
 import { Reach } from '../reach.js'
@@ -52,19 +53,9 @@ export interface RelayNode {
  * @throws UserError if an address cannot be listened on
  */
 export async function createRelayNode(options: RelayNodeOptions): Promise<RelayNode> {
-  const {
-    privateKey,
-    listen,
-    announce,
-    relays,
-    bytesPerSecond,
-    upnp,
-    psk = null,
-    certificate = null,
-    log,
-  } = options
+  const { privateKey, listen, announce, relays, bytesPerSecond, upnp, psk, certificate, log, warn } = options
   const reach = await Reach.prepare(
-    { relays, relayBytesPerSecond: bytesPerSecond, upnp, certificate, warn: options.warn },
+    { relays, relayBytesPerSecond: bytesPerSecond, upnp, certificate, warn },
     options,
     () => relays,
   )
@@ -75,7 +66,7 @@ export async function createRelayNode(options: RelayNodeOptions): Promise<RelayN
     transports: [tcp(), ...reach.transports],
     connectionEncrypters: [noise()],
     streamMuxers: [muxer()],
-    ...(psk !== null && { connectionProtector: preSharedKey({ psk }) }),
+    ...(psk && { connectionProtector: preSharedKey({ psk }) }),
     ...connectionSettings,
     connectionGater: {
       denyDialMultiaddr: () => false,
@@ -89,9 +80,9 @@ export async function createRelayNode(options: RelayNodeOptions): Promise<RelayN
     },
     start: false,
   })
-  const dialBack = new DialBack((...call) => dialExactly(node, ...call), null)
+  const dialBack = dialingBack((...call) => dialExactly(node, ...call))
   // Dialing takes seconds. The limit keeps one peer from occupying the relay with repeated requests.
-  await node.handle(DIAL_BACK_PROTOCOL, dialBack.handle, { maxInboundStreams: 2 })
+  await node.handle(DIAL_BACK_PROTOCOL, responder(dialBack, null), { maxInboundStreams: 2 })
   await listenForSecret(node, secret, known)
   await startNode(node, listen)
   const reachability = new Reachability({

@@ -5,8 +5,7 @@ import * as z from 'zod'
 import { sha256 } from '../../../base/node/sha256.js'
 import { encode } from '../../../protocol/wire/codec.js'
 import { addressFrom } from '../../address.js'
-import { readFrame, request, writeFrame } from '../../direct/request-response.js'
-import { asError } from '../../errors.js'
+import { type Respond, readFrame, request, responder } from '../../direct/request-response.js'
 
 const PROTOCOL = '/skein/relay-secret/1'
 
@@ -15,19 +14,16 @@ export const secretOfKey = (privateKey: Uint8Array): string =>
   sha256(encode([PROTOCOL, privateKey])).slice(0, 32)
 
 /** Adds the id of each peer that shows the secret to `known`. */
-export const listenForSecret = (node: Libp2p, secret: string, known: Set<string>): Promise<void> =>
-  node.handle(PROTOCOL, async (stream, { remotePeer }) => {
-    try {
-      const shown = await readFrame(stream, z.string())
-      // Comparing hashes takes a time that says nothing about the secret.
-      const isRight = sha256(encode(shown)) === sha256(encode(secret))
-      if (isRight) known.add(String(remotePeer))
-      await writeFrame(stream, isRight)
-      await stream.close()
-    } catch (error) {
-      stream.abort(asError(error))
-    }
-  })
+export function listenForSecret(node: Libp2p, secret: string, known: Set<string>): Promise<void> {
+  const check: Respond = async (stream, from) => {
+    const shown = await readFrame(stream, z.string())
+    // Comparing hashes takes a time that says nothing about the secret.
+    const isRight = sha256(encode(shown)) === sha256(encode(secret))
+    if (isRight) known.add(from)
+    return isRight
+  }
+  return node.handle(PROTOCOL, responder(check, null))
+}
 
 /** Does nothing if the address has no secret, like those of members and of other programs' relays. */
 export async function showSecret(node: Libp2p, relay: string): Promise<void> {

@@ -96,14 +96,9 @@ export class Reservations {
 
   #relayAt(address: string): Relay {
     const id = peerOf(address) ?? address
-    const relay = this.#relays.get(id) ?? {
-      address,
-      backoffMs: BACKOFF_MS.first,
-      nextMs: 0,
-      isReserving: false,
-    }
+    const fresh = { address, backoffMs: BACKOFF_MS.first, nextMs: 0, isReserving: false }
+    const relay = this.#relays.getOrInsert(id, fresh)
     relay.address = address
-    this.#relays.set(id, relay)
     return relay
   }
 
