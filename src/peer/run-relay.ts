@@ -1,29 +1,22 @@
 // Runs a standalone relay. It keeps its identity between starts, so that its published addresses stay valid.
+import { once } from 'node:events'
 import { join } from 'node:path'
 import { checkRelay } from '../network/address.js'
 import { generateIdentity, identityOf } from '../network/identity.js'
-import type { CertificateFiles } from '../network/reach/certificate.js'
 import { MAX_RESERVATIONS } from '../network/reach/relays/relay-budget.js'
-import { createRelayNode, type RelayCount } from '../network/reach/relays/relay-node.js'
+import {
+  createRelayNode,
+  type RelayCount,
+  type RelayNodeOptions,
+} from '../network/reach/relays/relay-node.js'
 import { lockPeer } from './store/folder-lock.js'
 import { loadOrCreateKey } from './store/identity.js'
 
 export { MAX_RESERVATIONS }
 
-export interface RelayOptions {
+export interface RelayOptions extends Omit<RelayNodeOptions, 'privateKey'> {
   /** The folder with the relay's key. */
   readonly folder: string
-  readonly listen: readonly string[]
-  readonly announce: readonly string[] | null
-  /** Other relays, so that their peers and those of this one can find each other. */
-  readonly relays: readonly string[]
-  /** Limit for all relayed traffic together. */
-  readonly bytesPerSecond: number
-  readonly upnp: boolean
-  readonly psk: Uint8Array | null
-  readonly certificate: CertificateFiles | null
-  readonly log: (message: string) => void
-  readonly warn: (message: string) => void
 }
 
 export interface RelayShown {
@@ -55,12 +48,8 @@ export async function runRelay(options: RelayOptions, shown: RelayShown, stop: A
       last = JSON.stringify(count)
       shown.counted(count)
     }, COUNT_MS)
-    await new Promise<void>((resolve) => {
-      for (const signal of [stop, lock.lost]) {
-        if (signal.aborted) resolve()
-        signal.addEventListener('abort', () => resolve())
-      }
-    })
+    const ended = AbortSignal.any([stop, lock.lost])
+    if (!ended.aborted) await once(ended, 'abort')
     clearInterval(timer)
     await relay.close()
     lock.lost.throwIfAborted()

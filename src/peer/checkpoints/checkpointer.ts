@@ -94,7 +94,12 @@ export class Checkpointer implements BestStore {
 
   /** Writes and reports a version for which the run requires a checkpoint. @throws StoreError */
   async keep(version: Version, theta: Vector, loss: number | null): Promise<void> {
-    await this.#queue(() => this.#writeRequired({ version, theta: async () => theta }, loss))
+    const save = () => this.#save({ version, theta: async () => theta }, loss, this.parts.firstLoss())
+    await this.#queue(async () => {
+      const path = await this.#withLock(save)
+      this.#written = version
+      if (path !== null) this.#report(version, path)
+    })
   }
 
   /**
@@ -213,13 +218,6 @@ export class Checkpointer implements BestStore {
     } finally {
       await lock?.release()
     }
-  }
-
-  async #writeRequired(model: Model, loss: number | null): Promise<void> {
-    const { version } = model
-    const path = await this.#withLock(() => this.#save(model, loss, this.parts.firstLoss()))
-    this.#written = version
-    if (path !== null) this.#report(version, path)
   }
 
   /**

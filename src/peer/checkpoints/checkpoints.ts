@@ -48,6 +48,9 @@ export interface Checkpoint {
 /** Marks files written by this program. The number is the version of the metadata's layout. */
 const format = 'skein-1'
 
+/** The optional fields of the metadata that are stored as JSON. */
+const jsonFields = ['specialTokens', 'origin', 'adapted', 'apart', 'progress'] as const
+
 /** Writes the checkpoint of a version, and returns its path. @throws StoreError */
 export async function saveCheckpoint(
   folder: string,
@@ -56,7 +59,7 @@ export async function saveCheckpoint(
   metadata: CheckpointMetadata,
 ): Promise<string> {
   const path = versionPath(folder, metadata.version)
-  await writeCheckpoint(path, theta, layout, metadata)
+  await saveCheckpointAt(path, theta, layout, metadata)
   return path
 }
 
@@ -75,7 +78,8 @@ export async function pruneCheckpoints(
   await keepVersions(folder, (versions) => [...kept, ...keptVersions(versions, retention)])
 }
 
-async function writeCheckpoint(
+/** Writes a checkpoint under any name. @throws StoreError */
+export async function saveCheckpointAt(
   path: string,
   theta: Vector,
   layout: Layout,
@@ -110,25 +114,12 @@ const metadataEntries = (metadata: CheckpointMetadata): Readonly<Record<string, 
   loss: lossText(metadata.loss),
   firstLoss: lossText(metadata.firstLoss ?? null),
   ...(metadata.template !== undefined && { template: metadata.template }),
-  ...(metadata.specialTokens !== undefined && { specialTokens: JSON.stringify(metadata.specialTokens) }),
-  ...(metadata.origin !== undefined && { origin: JSON.stringify(metadata.origin) }),
-  ...(metadata.adapted !== undefined && { adapted: JSON.stringify(metadata.adapted) }),
-  ...(metadata.apart !== undefined && { apart: JSON.stringify(metadata.apart) }),
-  ...(metadata.progress !== undefined && { progress: JSON.stringify(metadata.progress) }),
+  ...Object.fromEntries(
+    jsonFields.flatMap((key) => (metadata[key] === undefined ? [] : [[key, JSON.stringify(metadata[key])]])),
+  ),
 })
 
 const apartName = /^apart-.+\.safetensors$/
-
-/** Saves the model that a peer has trained without a leader, replacing its previous one. @throws StoreError */
-export async function saveApart(
-  folder: string,
-  peer: string,
-  theta: Float32Array,
-  layout: Layout,
-  metadata: CheckpointMetadata,
-): Promise<void> {
-  await writeCheckpoint(apartPath(folder, peer), theta, layout, metadata)
-}
 
 export const apartPath = (folder: string, peer: string): string => join(folder, `apart-${peer}.safetensors`)
 
@@ -190,21 +181,13 @@ export const checkpointMetadata = async (path: string): Promise<CheckpointMetada
 function metadataOf(path: string, { metadata }: TensorFile): CheckpointMetadata | null {
   if (metadata.get('format') !== format) return null
   const template = metadata.get('template')
-  const specialTokens = metadata.get('specialTokens')
-  const origin = metadata.get('origin')
-  const adapted = metadata.get('adapted')
-  const apart = metadata.get('apart')
-  const progress = metadata.get('progress')
+  const stored = jsonFields.filter((key) => metadata.has(key))
   try {
     const firstLoss: number | null = JSON.parse(metadata.get('firstLoss') ?? 'null')
     return {
       ...(firstLoss !== null && { firstLoss }),
       ...(template !== undefined && { template }),
-      ...(specialTokens !== undefined && { specialTokens: JSON.parse(specialTokens) }),
-      ...(origin !== undefined && { origin: JSON.parse(origin) }),
-      ...(adapted !== undefined && { adapted: JSON.parse(adapted) }),
-      ...(apart !== undefined && { apart: JSON.parse(apart) }),
-      ...(progress !== undefined && { progress: JSON.parse(progress) }),
+      ...Object.fromEntries(stored.map((key) => [key, JSON.parse(metadata.get(key)!)])),
       run: metadata.get('run') ?? '',
       version: Number(metadata.get('version')),
       model: JSON.parse(metadata.get('model') ?? ''),

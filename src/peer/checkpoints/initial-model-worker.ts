@@ -1,18 +1,15 @@
 // The entry point of a thread that reads the run's initial model. Decoding it takes seconds, which would
 // block the network on the main thread.
+
 import { parentPort } from 'node:worker_threads'
 import { serve } from '../../base/node/thread-calls.js'
-import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { loadCustomModel } from '../../training/model/custom/load.js'
-import { architectureOf, type DataShape } from '../../training/model/kinds.js'
+import { architectureOf } from '../../training/model/kinds.js'
 import { initialParameters } from './warm-start.js'
+import type { WarmStartRequest } from './warm-start-checks.js'
 
 /** The location of the initial model, and the architecture that its parameters must fit. */
-export interface InitialModelRequest {
-  readonly from: string
-  readonly model: ModelChoice
-  readonly data: DataShape
-}
+export type InitialModelRequest = Omit<WarmStartRequest, 'tokenizer'>
 
 export type InitialModelReader = { read: typeof read }
 

@@ -10,14 +10,19 @@ import type { Tokenizer } from '../../data/tokenizers/tokenizer.js'
 import type { TrainedApart } from '../../protocol/core/apart/state.js'
 import { adapterSchema } from '../../protocol/swarmfile/adapter-schema.js'
 import { frozenBaseSchema } from '../../protocol/swarmfile/base-model.js'
-import { dataSchema, type SpecialTokens } from '../../protocol/swarmfile/data-schema.js'
+import { dataSchema } from '../../protocol/swarmfile/data-schema.js'
 import { type ModelChoice, modelSchema } from '../../protocol/swarmfile/model-schema.js'
 import { isOfLanguage } from '../../training/model/config.js'
-import type { DataShape } from '../../training/model/kinds.js'
 import { writeFileAtomically } from '../store/atomic.js'
 import { ensureFolder } from '../store/versioned-files.js'
 import { type MetadataSource, metadataOf } from './checkpoint-metadata.js'
-import { type CheckpointMetadata, pruneCheckpoints, saveApart, saveCheckpoint } from './checkpoints.js'
+import {
+  apartPath,
+  type CheckpointMetadata,
+  pruneCheckpoints,
+  saveCheckpoint,
+  saveCheckpointAt,
+} from './checkpoints.js'
 import { customModelAmong, saveCustomModel } from './custom-model.js'
 import { keepBase } from './frozen-base.js'
 import { retentionOf } from './thinning.js'
@@ -65,7 +70,7 @@ export async function writeApart(
   apart: TrainedApart,
 ): Promise<void> {
   const metadata = { ...metadataOf(run, apart.since, null), apart }
-  await saveApart(run.folder, peer, theta, run.figures.model.layout, metadata)
+  await saveCheckpointAt(apartPath(run.folder, peer), theta, run.figures.model.layout, metadata)
   await saveModelFiles(run)
 }
 
@@ -121,36 +126,24 @@ export async function checkpointTokenizer(checkpoint: string, name: string): Pro
   throw new UserError('data', `${path} is not the tokenizer that ${checkpoint} was trained with`, remedy)
 }
 
-/** What a checkpoint's metadata says about its model. */
-export interface CheckpointedModel {
-  readonly model: ModelChoice
-  /** The shape of the data it was trained on. */
-  readonly data: DataShape
-  /** The name of its tokenizer. */
-  readonly tokenizer: string
-  readonly specialTokens?: SpecialTokens
-  readonly adapted?: z.infer<typeof adaptedSchema>
-}
-
-const adaptedSchema = z.object({ adapter: adapterSchema, frozen: frozenBaseSchema }).optional()
-
 /** The model's configuration and the shape of its data, which together determine the shapes of all tensors. */
 const sizesSchema = modelSchema
   .extend({ vocabulary: z.number().int().positive(), sample: z.array(z.number()).optional() })
   .refine((model) => isOfLanguage(model) || model.sample !== undefined)
   .transform(({ vocabulary, sample, ...model }) => ({ model, data: { vocabulary, sample } }))
 
+const describedSchema = z
+  .object({
+    model: sizesSchema,
+    tokenizer: dataSchema.shape.tokenizer,
+    specialTokens: dataSchema.shape.specialTokens,
+    adapted: z.object({ adapter: adapterSchema, frozen: frozenBaseSchema }).optional(),
+  })
+  .transform(({ model: sizes, ...rest }) => ({ ...sizes, ...rest }))
+
+/** What a checkpoint's metadata says about its model, the shape of its data and the name of its tokenizer. */
+export type CheckpointedModel = z.infer<typeof describedSchema>
+
 /** Parses the description of the model in a checkpoint's metadata, or returns null if it is missing or invalid. */
-export function checkpointedModel(metadata: CheckpointMetadata | null): CheckpointedModel | null {
-  const sizes = sizesSchema.safeParse(metadata?.model)
-  const tokenizer = dataSchema.shape.tokenizer.safeParse(metadata?.tokenizer)
-  const special = dataSchema.shape.specialTokens.safeParse(metadata?.specialTokens)
-  const adapted = adaptedSchema.safeParse(metadata?.adapted)
-  if (!sizes.success || !tokenizer.success || !special.success || !adapted.success) return null
-  return {
-    ...sizes.data,
-    tokenizer: tokenizer.data,
-    ...(special.data && { specialTokens: special.data }),
-    ...(adapted.data && { adapted: adapted.data }),
-  }
-}
+export const checkpointedModel = (metadata: CheckpointMetadata | null): CheckpointedModel | null =>
+  describedSchema.safeParse(metadata).data ?? null

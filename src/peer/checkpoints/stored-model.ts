@@ -38,13 +38,8 @@ export async function openStoredModel(location: string, listener?: BaseListener)
   if (isPeft(location)) return openPeft(location, listener)
   if (isPretrained(location)) return { ...(await openPretrained(location)), baseFolder: location }
   const path = await checkpointAt(location)
-  const {
-    model,
-    data,
-    adapted,
-    tokenizer: name,
-    specialTokens,
-  } = requireCheckpointedModel(await checkpointMetadata(path), path)
+  const metadata = await checkpointMetadata(path)
+  const { model, data, adapted, tokenizer: name, specialTokens } = requireCheckpointedModel(metadata, path)
   const { vocabulary } = data
   const decoder = decoderOf(model, vocabulary)
   const { theta } = await loadCheckpoint(path, () => architectureOf(model, data, adapted?.adapter).layout)

@@ -24,7 +24,7 @@ import { deviceOf, type EngineOptions } from '../options/resolve.js'
 import { cachedBase } from '../pretrained/base-file.js'
 import { cachedTokenizer } from '../pretrained/image-token.js'
 import { ollamaNameError } from '../pretrained/ollama-names.js'
-import { thetaOf, whyTransformers } from '../pretrained/pretrained.js'
+import { noTokenizerError, thetaOf, whyTransformers } from '../pretrained/pretrained.js'
 import { pretrainedTemplate } from '../pretrained/pretrained-template.js'
 import { objectsIn } from '../pretrained/pretrained-tokens.js'
 import { runPaths } from '../store/run-paths.js'
@@ -188,12 +188,7 @@ async function ofFolder(place: string, say: (note: string) => void): Promise<Des
     return ofTransformers(place)
   }
   const { path, model, vocabulary, tokenizer, adapters, baseFolder = place } = await openStoredModel(place)
-  if (tokenizer === null)
-    throw new UserError(
-      'storage',
-      `${baseFolder} has no tokenizer.json`,
-      'save the tokenizer there too, with transformers: tokenizer.save_pretrained(FOLDER)',
-    )
+  if (tokenizer === null) throw noTokenizerError(baseFolder)
   const [config] = await objectsIn(baseFolder, 'config.json')
   if ('vision_config' in config) say('only the text model is used, so a merged export will not read images')
   return {

@@ -66,12 +66,8 @@ function sizesFor(model: ModelChoice, data: DataShape): object {
 
 type Sized = Pick<WarmStartRequest, 'model' | 'data'>
 
-export function checkSizes(
-  { from, model, data }: WarmStartRequest,
-  storedModel: ModelChoice,
-  storedData: DataShape,
-): void {
-  const difference = modelDifference({ model, data }, { model: storedModel, data: storedData })
+export function checkSizes({ from, ...wanted }: WarmStartRequest, stored: Sized): void {
+  const difference = modelDifference(wanted, stored)
   if (difference === '') return
   throw new UserError(
     'config',

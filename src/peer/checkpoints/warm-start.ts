@@ -59,12 +59,25 @@ export async function initialParameters(
   if (frozen !== undefined)
     return (await hasAdapters(place)) ? (await openStoredModel(place)).adapters!.theta : trainer.initial()
   if (await needsConversion(place)) return mergedParameters(await openStoredModel(place), layout)
+  return checkpointParameters(place, layout)
+}
+
+/** Reads a checkpoint into the run's layout. @param wanted what its metadata has to match, unless that is known */
+async function checkpointParameters(
+  place: string,
+  layout: Layout,
+  wanted?: WarmStartRequest,
+): Promise<Float32Array> {
   let storedLayout = layout
   const { theta } = await loadCheckpoint(await checkpointAt(place), (metadata) => {
+    // Files from other programs have no metadata, so the names and shapes of the tensors have to be enough.
+    if (metadata !== null && wanted?.tokenizer && metadata.tokenizer !== wanted.tokenizer.name)
+      throw tokenizerMismatchError(wanted, metadata.tokenizer)
     const known = checkpointedModel(metadata)
+    if (wanted !== undefined && known !== null) checkSizes(wanted, known)
     // Only a GPT's layout may differ from the run's. Other kinds may need a custom module, which may
     // not be loaded here.
-    if (known?.model.kind === 'gpt') storedLayout = architectureOf(known.model, known.data).layout
+    if (known?.model.kind === 'gpt') storedLayout = layoutOf(known)
     return storedLayout
   })
   return withFewerRows(theta, storedLayout, layout)
@@ -196,11 +209,11 @@ async function loadFirstVersion(
   const place = await ensureLocalModel(warmStart, listener)
   const wanted: WarmStartRequest = { from: place, model, data: tokens, tokenizer }
   if (adapter === undefined && !(await needsConversion(place)))
-    return { place, theta: await loadMatchingCheckpoint(wanted) }
+    return { place, theta: await checkpointParameters(place, layoutOf(wanted), wanted) }
   const stored = await openStoredModel(place, listener)
   if (stored.tokenizer !== null && tokenizer !== null && !sameTokens(stored.tokenizer, tokenizer))
     throw tokenizerMismatchError(wanted, stored.tokenizer.name)
-  checkSizes(wanted, stored.model, { vocabulary: stored.vocabulary })
+  checkSizes(wanted, { model: stored.model, data: { vocabulary: stored.vocabulary } })
   if (adapter === undefined) return { place, stored, theta: await mergedParameters(stored, layoutOf(wanted)) }
   if (stored.adapters !== undefined) checkAdapters(wanted, adapter, stored.adapters.adapter)
   return {
@@ -216,19 +229,3 @@ const missingBaseError = (): UserError =>
     'run.adapter trains adapters for a trained model, but none is given',
     'name one with --from, as in --from hf://HuggingFaceTB/SmolLM2-135M-Instruct; to train from scratch, use skein up solo',
   )
-
-async function loadMatchingCheckpoint(wanted: WarmStartRequest): Promise<Float32Array> {
-  const layout = layoutOf(wanted)
-  let storedLayout = layout
-  const { theta } = await loadCheckpoint(await checkpointAt(wanted.from), (metadata) => {
-    const { tokenizer } = wanted
-    // Files from other programs have no metadata, so the names and shapes of the tensors have to be enough.
-    if (metadata !== null && tokenizer !== null && metadata.tokenizer !== tokenizer.name)
-      throw tokenizerMismatchError(wanted, metadata.tokenizer)
-    const known = checkpointedModel(metadata)
-    if (known !== null) checkSizes(wanted, known.model, known.data)
-    if (known?.model.kind === 'gpt') storedLayout = layoutOf(known)
-    return storedLayout
-  })
-  return withFewerRows(theta, storedLayout, layout)
-}

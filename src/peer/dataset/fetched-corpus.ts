@@ -32,6 +32,10 @@ const PAUSE_MS = 2_000
 /** How long to keep the copy made for other peers after the last request. */
 const COPY_KEPT_MS = 60_000
 
+const corpus = { kind: 'corpus' } as const
+
+type FetchFrom<T> = (donors: readonly PeerId[]) => Promise<T>
+
 export interface CorpusFetch {
   readonly mesh: Mesh
   readonly manifest: DataManifest
@@ -47,11 +51,16 @@ export interface CorpusFetch {
  * @throws UserError if no member does
  */
 export async function corpusFromMembers(wanted: CorpusFetch): Promise<TokenSplit> {
-  const { content, trainTokens, heldOutTokens, vocabulary, sample } = wanted.manifest
-  const isWide = isWideIn(wanted.manifest)
-  if ((trainTokens + heldOutTokens) * bytesOfToken(isWide) > maxBytesInMemory)
-    return corpusFileFromMembers(wanted)
-  const bytes = await storedOrFetched(wanted, content, trainTokens + heldOutTokens)
+  const { manifest, paths, mesh } = wanted
+  const { content, trainTokens, vocabulary, sample } = manifest
+  const isWide = isWideIn(manifest)
+  const atMost = bytesOfCorpus(manifest)
+  if (atMost > maxBytesInMemory) return corpusFileFromMembers(wanted)
+  let bytes = await bytesNamed(content, paths.corpus)
+  if (bytes === null) {
+    bytes = await fetchCorpus(wanted, (donors) => mesh.fetch(corpus, donors, hash(content), { atMost }))
+    await writeFileAtomically(paths.corpus, [bytes])
+  }
   const heldOutAt = trainTokens * bytesOfToken(isWide)
   const [train, heldOut] = [bytes.subarray(0, heldOutAt), bytes.subarray(heldOutAt)].map((split) =>
     onSharedMemory(split, isWide),
@@ -61,23 +70,15 @@ export async function corpusFromMembers(wanted: CorpusFetch): Promise<TokenSplit
 
 /** Like `corpusFromMembers`, but the tokens stay in a file, which all peers in the run folder share. */
 export async function corpusFileFromMembers(wanted: CorpusFetch): Promise<TokenSplit> {
-  const { manifest, paths, reporter, mesh, stop } = wanted
+  const { manifest, paths, mesh, stop } = wanted
   const { content, trainTokens, heldOutTokens, vocabulary } = manifest
   const path = paths.corpus
   const isWide = isWideIn(manifest)
-  const bytes = (trainTokens + heldOutTokens) * bytesOfToken(isWide)
+  const atMost = bytesOfCorpus(manifest)
   const release = await waitForLock(`${path}.lock`, stop)
   try {
-    if (!(await isContentAt(path, content, bytes))) {
-      reporter.note(
-        `This machine has no copy of the run's dataset: fetching its ${trainTokens + heldOutTokens} tokens from members. To use a local copy instead, pass its path with --corpus.`,
-      )
-      const name = { kind: 'corpus' } as const
-      await askMembers(wanted, name, (donors) =>
-        mesh.fetchFile(name, donors, hash(content), path, { atMost: bytes }),
-      )
-      reporter.report({ type: 'corpus', bytes })
-    }
+    if (!(await isContentAt(path, content, atMost)))
+      await fetchCorpus(wanted, (donors) => mesh.fetchFile(corpus, donors, hash(content), path, { atMost }))
   } finally {
     await release()
   }
@@ -92,19 +93,18 @@ export async function corpusFileFromMembers(wanted: CorpusFetch): Promise<TokenS
 /** Whether each token takes up four bytes. */
 const isWideIn = ({ tokenBytes }: Pick<DataManifest, 'tokenBytes'>): boolean => tokenBytes !== undefined
 
-/** Tokens with a known hash, from disk or from members. @throws UserError if no member provides them */
-async function storedOrFetched(wanted: CorpusFetch, content: string, tokens: number): Promise<Uint8Array> {
-  const { paths, reporter, manifest } = wanted
-  const kept = await bytesNamed(content, paths.corpus)
-  if (kept !== null) return kept
+const bytesOfCorpus = (manifest: DataManifest): number =>
+  (manifest.trainTokens + manifest.heldOutTokens) * bytesOfToken(isWideIn(manifest))
+
+/** Asks members for the tokens, and tells the user. @throws UserError if no member provides them */
+async function fetchCorpus<T>(wanted: CorpusFetch, fetch: FetchFrom<T>): Promise<T> {
+  const { manifest, reporter } = wanted
   reporter.note(
-    `This machine has no copy of the run's dataset: fetching its ${tokens} tokens from members. To use a local copy instead, pass its path with --corpus.`,
+    `This machine has no copy of the run's dataset: fetching its ${manifest.trainTokens + manifest.heldOutTokens} tokens from members. To use a local copy instead, pass its path with --corpus.`,
   )
-  const atMost = tokens * bytesOfToken(isWideIn(manifest))
-  const bytes = await fetchFromMembers(wanted, { kind: 'corpus' }, hash(content), { atMost })
-  reporter.report({ type: 'corpus', bytes: atMost })
-  await writeFileAtomically(paths.corpus, [bytes])
-  return bytes
+  const fetched = await askMembers(wanted, corpus, fetch)
+  reporter.report({ type: 'corpus', bytes: bytesOfCorpus(manifest) })
+  return fetched
 }
 
 /**
@@ -155,12 +155,12 @@ export function fetchFromMembers(
 export async function askMembers<T>(
   { mesh, stop, paths }: CorpusFetch,
   what: BulkName,
-  fetch: (donors: readonly PeerId[]) => Promise<T>,
+  fetch: FetchFrom<T>,
 ): Promise<T> {
   let failure = 'no member is connected'
   const named = new Set<PeerId>()
   const met = new Set<PeerId>()
-  const limit = () => ([...named].every((peer) => met.has(peer)) ? TRIES : TRIES_WHILE_CONNECTING)
+  const limit = () => (named.isSubsetOf(met) ? TRIES : TRIES_WHILE_CONNECTING)
   for (let tries = 0; tries < limit(); tries++) {
     stop.throwIfAborted()
     for (const peer of mesh.peers()) met.add(peer)
@@ -218,33 +218,18 @@ export class CorpusCopy {
 
   /** Serves the training data that other peers need before they can train; null for anything else. */
   readonly serve = async (name: BulkName): Promise<Uint8Array | BulkContent | null> => {
+    const { tokens, tokenizer, isUnread, stream } = this.data
     if (name.kind === 'base') return this.base
     if (name.kind === 'replay') return this.replay
     if (name.kind === 'tensors') return this.tensors
-    if (this.data.isUnread && name.kind !== 'tokenizer') return null
-    switch (name.kind) {
-      case 'corpus':
-        return this.bytes()
-      case 'block':
-        return name.shard < this.shards ? (this.data.stream?.serve(name.shard, name.cursor) ?? null) : null
-      case 'file-list':
-        return this.data.stream?.fileList ?? null
-      case 'held-out':
-        return this.heldOut()
-      case 'tokenizer':
-        return this.tokenizer()
-      default:
-        return null
-    }
-  }
-
-  tokenizer(): Uint8Array | null {
-    const { tokenizer } = this.data
-    return tokenizer === null ? null : new TextEncoder().encode(tokenizer.json())
-  }
-
-  heldOut(): Uint8Array {
-    const heldOut = openTokens(this.data.tokens.heldOut)
+    if (name.kind === 'tokenizer') return tokenizer && new TextEncoder().encode(tokenizer.json())
+    if (isUnread) return null
+    if (name.kind === 'corpus') return this.bytes()
+    if (name.kind === 'file-list') return stream?.fileList ?? null
+    if (name.kind === 'block' && name.shard < this.shards)
+      return stream?.serve(name.shard, name.cursor) ?? null
+    if (name.kind !== 'held-out') return null
+    const heldOut = openTokens(tokens.heldOut)
     return bytesOf([heldOut.subarray(0, heldOut.length)])
   }
 

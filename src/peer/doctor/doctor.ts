@@ -3,7 +3,6 @@
 import { readFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { arch, cpus, release } from 'node:os'
-import type { RunId } from '../../base/ids.js'
 import { packageRoot } from '../../base/node/package-root.js'
 import { packageVersion } from '../../base/node/program-version.js'
 import {
@@ -21,7 +20,6 @@ import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { type RunConfig, runSchema } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
-import type { Invitation } from '../../protocol/wire/certificates.js'
 import { trialModel, tryEngine } from '../../training/engine/checks/gpu-check.js'
 import { listGpus } from '../../training/engine/gpus.js'
 import { providerForGpu } from '../../training/engine/onnx/providers.js'
@@ -34,34 +32,25 @@ import { fittingBits, usableMemory } from '../preflight/least-memory.js'
 import { cachedBase, writeBase } from '../pretrained/base-file.js'
 import { configOf } from '../pretrained/hub-model.js'
 import { decoderOf, sizesIn, whyTransformersIn } from '../pretrained/pretrained.js'
-import { type OnFact, problemOf, type WithProgress } from './facts.js'
-import { examineSwarm } from './swarm.js'
-import { examineTraining } from './training.js'
+import { type OnFact, problemOf, skipped, type WithProgress } from './facts.js'
+import { examineSwarm, type SwarmRequest } from './swarm.js'
+import { examineTraining, type TrainingRequest } from './training.js'
 
-export interface DoctorRequest extends MachineRequest {
+export interface DoctorRequest extends SwarmRequest, Omit<TrainingRequest, 'run' | 'genesis' | 'text'> {
+  /** Whether to ask the router if it forwards ports. */
+  readonly upnp: boolean
   readonly swarm: SwarmFile | null
-  /** Addresses of members of the run, from a ticket or given directly. */
-  readonly addresses: readonly string[]
-  readonly run: RunId | null
-  readonly invitation: Invitation | null
-  readonly relays: readonly string[]
-  readonly psk: Uint8Array | null
   readonly corpus: string | null
   /** The columns to read, unless a run has fixed them. */
   readonly layout: DataLayout
   /** The file of the run's own model, if no swarm file names it. */
   readonly model: string | null
-  readonly folder: string
-  readonly engine: string
-  readonly device: number | null
-  readonly threads: number
-  readonly microBatch: number | null
-  /** The user's limit on memory, in bytes. */
-  readonly maxMemory: number | null
   /** A model to fine-tune with the run of `swarm`: a folder, or hf://OWNER/NAME. */
   readonly trained?: string
-  readonly log: (line: string) => void
 }
+
+const trainingChecks = ['corpus', 'engine', 'memory', 'step', 'disk']
+const trainedElsewhere = skipped(trainingChecks, 'the model is trained in another process, by PyTorch')
 
 /**
  * Reports one fact after another.
@@ -69,27 +58,18 @@ export interface DoctorRequest extends MachineRequest {
  * @throws UserError for invalid input, such as a relay address without a peer id
  */
 export async function examine(request: DoctorRequest, tell: OnFact, watch: WithProgress): Promise<void> {
-  const { swarm, corpus } = request
+  const { swarm, corpus, addresses, relays } = request
+  const asksOthers = addresses.length + relays.length > 0
   await examineMachine(request, tell, watch)
-  if (!asksOthers(request))
-    tell({
-      about: 'skipped',
-      names: ['swarm'],
-      why: 'no ticket, address or relay was given',
-    })
+  if (!asksOthers) tell(skipped(['swarm'], 'no ticket, address or relay was given'))
   if (request.trained !== undefined && swarm !== null)
     return examineTrained(request, request.trained, swarm.run, tell, watch)
-  const genesis = asksOthers(request) ? await examineSwarm(request, tell, watch) : null
+  const genesis = asksOthers ? await examineSwarm(request, tell, watch) : null
   const asked: RunConfig = genesis?.run ?? swarm?.run ?? runSchema.parse({})
-  if (isExternal(asked)) return tellExternal(tell)
+  if (isExternal(asked)) return tell(trainedElsewhere)
   const places = [request.model, swarm?.run.model.module].flatMap((path) => path ?? [])
   const model = await examineModel(asked.model, places, tell)
-  if (model === null)
-    return tell({
-      about: 'skipped',
-      names: ['corpus', 'engine', 'memory', 'step', 'disk'],
-      why: 'the model is not available',
-    })
+  if (model === null) return tell(skipped(trainingChecks, 'the model is not available'))
   const layout = genesis === null || isPrivate(asked) ? request.layout : {}
   const run = { ...asked, model, data: { ...asked.data, ...layout } }
   const named = genesis?.run.data.corpus ?? swarm?.run.data.corpus ?? null
@@ -111,7 +91,7 @@ async function examineTrained(
     const why = whyTransformersIn(config, place)
     if (why === null) return sizesIn(config, place)
     requireTransformers(`${why}, so transformers has to train it`)
-    return tellExternal(tell)
+    return void tell(trainedElsewhere)
   }).catch((error) =>
     tell({ about: 'unreadable', name: 'model', problem: problemOf(error, 'check the name') }),
   )
@@ -124,15 +104,6 @@ async function examineTrained(
   const text = request.corpus === null ? null : { path: request.corpus, isGiven: true }
   await examineTraining({ ...request, run, genesis: null, text, vocabulary }, tell, watch)
 }
-
-const tellExternal = (tell: OnFact): undefined =>
-  void tell({
-    about: 'skipped',
-    names: ['corpus', 'engine', 'memory', 'step', 'disk'],
-    why: 'the model is trained in another process, by PyTorch',
-  })
-
-const asksOthers = ({ addresses, relays }: DoctorRequest): boolean => addresses.length + relays.length > 0
 
 /**
  * The model with the path of its file on this machine; null if it cannot be used.
@@ -150,11 +121,8 @@ export async function examineModel(
     tell({ about: 'model', path: placed.module ?? model.module, problem: null })
     return placed
   } catch (error) {
-    tell({
-      about: 'model',
-      path: model.module,
-      problem: problemOf(error, 'give the path of its file with --model'),
-    })
+    const problem = problemOf(error, 'give the path of its file with --model')
+    tell({ about: 'model', path: model.module, problem })
     return null
   }
 }
@@ -189,18 +157,9 @@ export async function tryWithBase(load: LoadEngine, choice: EngineChoice, model 
   return tryEngine(load, choice, model, { adapter, base }).finally(() => rm(base).catch(() => {}))
 }
 
-interface MachineRequest {
-  /** The multiaddrs that a peer would listen on. */
-  readonly listen: readonly string[]
-  /** Whether to ask the router if it forwards ports. */
-  readonly upnp: boolean
-  /** Whether to leave the network alone, because neither the input nor the listen addresses involve it. */
-  readonly staysHere: boolean
-}
-
 /** Examines what a peer would use on this machine: Node, clock, WebRTC, ports and multicast. */
 async function examineMachine(
-  { listen, upnp, staysHere }: MachineRequest,
+  { listen, upnp, staysHere }: DoctorRequest,
   tell: OnFact,
   watch: WithProgress,
 ): Promise<void> {

@@ -155,6 +155,8 @@ export type Fact =
 /** The facts of one kind. */
 export type FactAbout<Kind extends Fact['about']> = Extract<Fact, { about: Kind }>
 
+export const skipped = (names: readonly string[], why: string): Fact => ({ about: 'skipped', names, why })
+
 /** Receives each fact as soon as it is known. */
 export type OnFact = (fact: Fact) => void
 

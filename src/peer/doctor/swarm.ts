@@ -12,7 +12,7 @@ import { whyNotListen } from '../../network/reach/machine-probe.js'
 import { isOnOtherPrivateNetwork } from '../../network/reach/paths.js'
 import { peerOf } from '../../network/reach/reconnect-queue.js'
 import { queryStunServers, stunServersAt } from '../../network/reach/stun-client.js'
-import type { HelloAnswer, Mesh, MeshHandlers } from '../../protocol/ports/mesh.js'
+import type { Mesh, MeshHandlers } from '../../protocol/ports/mesh.js'
 import { type Attempt, isByKey, isLanOnly, relayOn, withoutSecret } from '../../protocol/ports/paths.js'
 import type { AddressProbe, Introduction, Probe } from '../../protocol/ports/probe.js'
 import { type Genesis, originOf, parseGenesis, runIdOf } from '../../protocol/swarmfile/genesis.js'
@@ -26,7 +26,15 @@ import { noWayOutProblem } from '../join/no-way-out.js'
 import { reasonOf } from '../runtime/reason.js'
 import { clientHandlers } from '../status/query-status.js'
 import { internetFor } from '../status/reachability.js'
-import { type OnFact, type Problem, problemOf, type WithProgress } from './facts.js'
+import {
+  type Fact,
+  type FactAbout,
+  type OnFact,
+  type Problem,
+  problemOf,
+  skipped,
+  type WithProgress,
+} from './facts.js'
 import { wayToLeader } from './leader.js'
 
 /** A relayed connection is upgraded to a direct one within its first seconds, or not any time soon. */
@@ -89,16 +97,17 @@ export async function examineSwarm(
       log,
     }),
   )
-  const examination = new Examination(request, relays, {
-    mesh,
-    probe,
-    punches,
-    tell,
-    watch,
-    arrivals: policy?.arrivals,
-  })
+  const examination = { ...request, relays, mesh, probe, punches, tell, watch, arrivals: policy?.arrivals }
   try {
-    return await examination.run()
+    await examineRelays(examination)
+    const member = await askAll(examination, await callAll(examination))
+    await examineNat(examination, member && (await introduce(examination, member.peer)))
+    await examinePorts(examination, member?.peer ?? null)
+    if (member === null) return null
+    await examinePath(examination, member.peer)
+    const way = await watch('connecting to the leader', () => wayToLeader(member, mesh, probe))
+    tell({ about: 'leader', way })
+    return member.genesis
   } finally {
     await mesh.close()
   }
@@ -121,10 +130,12 @@ function causeOf(calls: readonly AddressProbe[], isTicket: boolean): Problem | n
 const afterAdmission = ['version', 'path', 'speed', 'clocks', 'leader'] as const
 
 interface Admission extends KnownLeader {
+  readonly peer: PeerId
   readonly genesis: Genesis
 }
 
-interface Tools {
+/** Its `relays` include those that are part of an address. */
+interface Examination extends SwarmRequest {
   readonly mesh: Mesh
   readonly probe: Probe
   /** The peers that are connected, but have not admitted this one yet. */
@@ -134,222 +145,169 @@ interface Tools {
   readonly watch: WithProgress
 }
 
-class Examination {
-  constructor(
-    private readonly request: SwarmRequest,
-    private readonly relays: readonly string[],
-    private readonly tools: Tools,
-  ) {}
-
-  async run(): Promise<Genesis | null> {
-    await this.#examineRelays()
-    const reached = await this.#callAll()
-    const member = await this.#askAll(reached)
-    const introduction = member === null ? null : await this.#introduce(member.peer)
-    await this.#examineNat(introduction)
-    await this.#examinePorts(member?.peer ?? null)
-    if (member === null) return null
-    await this.#examinePath(member.peer)
-    const { tell, watch, mesh, probe } = this.tools
-    tell({
-      about: 'leader',
-      way: await watch('connecting to the leader', () => wayToLeader(member, mesh, probe)),
-    })
-    return member.genesis
-  }
-
-  async #examineRelays(): Promise<void> {
-    const { mesh, probe, tell, watch } = this.tools
-    if (this.relays.length === 0) {
-      const why = 'no relay was given, with --relay, in a swarm file or as part of an address'
-      return tell({ about: 'skipped', names: ['relay'], why })
-    }
-    const calls = await watch('dialling relays', () =>
-      Promise.all(this.relays.map((relay) => probe.call(relay))),
+async function examineRelays({ relays, mesh, probe, tell, watch }: Examination): Promise<void> {
+  if (relays.length === 0)
+    return tell(
+      skipped(['relay'], 'no relay was given, with --relay, in a swarm file or as part of an address'),
     )
-    const held = mesh.relays()
-    for (const call of calls)
-      tell({ about: 'relay', call, hasPlace: held.includes(withoutSecret(call.address)) })
-  }
+  const calls = await watch('dialling relays', () => Promise.all(relays.map((relay) => probe.call(relay))))
+  const held = mesh.relays()
+  for (const call of calls)
+    tell({ about: 'relay', call, hasPlace: held.includes(withoutSecret(call.address)) })
+}
 
-  /** The peers that answered, best connection first. */
-  async #callAll(): Promise<readonly Reached[]> {
-    const { probe, tell, watch } = this.tools
-    const { addresses, psk } = this.request
-    if (addresses.length === 0) {
-      tell({ about: 'skipped', names: ['address'], why: 'no address of a member was given' })
-      return []
-    }
-    const dialled = await watch('dialling the addresses', () =>
-      Promise.all(addresses.map((address) => probe.call(address))),
-    )
-    const calls = dialled.some(({ peer }) => peer !== null)
-      ? dialled
-      : await watch('waiting for a call', () => this.#withCallBack(dialled))
-    const reached = peersOf(calls)
-    const home = reached.length === 0 ? causeOf(calls, this.request.run !== null) : null
-    tell({ about: 'calls', calls, withKey: psk !== null, home })
-    return reached
+/** The peers that answered, best connection first. */
+async function callAll(examination: Examination): Promise<readonly Reached[]> {
+  const { addresses, run, psk, probe, tell, watch } = examination
+  if (addresses.length === 0) {
+    tell(skipped(['address'], 'no address of a member was given'))
+    return []
   }
+  const dialled = await watch('dialling the addresses', () =>
+    Promise.all(addresses.map((address) => probe.call(address))),
+  )
+  const calls = dialled.some(({ peer }) => peer !== null)
+    ? dialled
+    : await watch('waiting for a call', () => withCallBack(examination, dialled))
+  const reached = peersOf(calls)
+  const home = reached.length === 0 ? causeOf(calls, run !== null) : null
+  tell({ about: 'calls', calls, withKey: psk !== null, home })
+  return reached
+}
 
-  /** Marks the first address on this network whose peer has called this one, or does so soon. */
-  async #withCallBack(calls: readonly AddressProbe[]): Promise<readonly AddressProbe[]> {
-    const { arrivals, mesh } = this.tools
-    const silent = this.request.staysHere
-      ? []
-      : calls.filter(
-          ({ isSilent, address }) => isSilent && isLanOnly(address) && !isOnOtherPrivateNetwork(address),
-        )
-    for (
-      const endMs = performance.now() + CALL_BACK_MS;
-      silent.length > 0 && performance.now() < endMs;
-      await pause(100)
-    ) {
-      const found = silent.find(({ address }) =>
-        [...(arrivals ?? []), ...mesh.peers()].includes(peerOf(address)!),
-      )
-      if (found)
-        return calls.map((call) =>
-          call === found ? { ...call, peer: peerOf(call.address), callsBack: true } : call,
-        )
-    }
-    return calls
+/** Marks the first address on this network whose peer has called this one, or does so soon. */
+async function withCallBack(
+  { arrivals, mesh, staysHere }: Examination,
+  calls: readonly AddressProbe[],
+): Promise<readonly AddressProbe[]> {
+  if (staysHere) return calls
+  const silent = calls.filter(
+    ({ isSilent, address }) => isSilent && isLanOnly(address) && !isOnOtherPrivateNetwork(address),
+  )
+  const endMs = performance.now() + CALL_BACK_MS
+  while (silent.length > 0 && performance.now() < endMs) {
+    const callers = [...(arrivals ?? []), ...mesh.peers()]
+    const found = silent.find(({ address }) => callers.includes(peerOf(address)!))
+    if (found)
+      return calls.with(calls.indexOf(found), { ...found, peer: peerOf(found.address), callsBack: true })
+    await pause(100)
   }
+  return calls
+}
 
-  /** Asks the peers to admit this one, one at a time, until one does. */
-  async #askAll(peers: readonly Reached[]): Promise<(Admission & { readonly peer: PeerId }) | null> {
-    const { tell } = this.tools
-    const hasTicket = this.request.invitation !== null
-    if (peers.length === 0) {
-      tell({ about: 'skipped', names: ['admission', ...afterAdmission], why: 'no member could be reached' })
-      return null
-    }
-    for (const [at, { peer, address }] of peers.entries()) {
-      const asked = await this.#ask(peer, address)
-      const isLast = at === peers.length - 1
-      if ('genesis' in asked) {
-        const { genesis } = asked
-        const run = runIdOf(genesis, sha256)
-        tell({ about: 'admission', answer: { kind: 'accepted', run, name: genesis.name }, hasTicket })
-        return { peer, ...asked }
-      }
-      if (isLast) tell({ about: 'admission', answer: { ...asked, by: peer }, hasTicket })
-    }
-    tell({ about: 'skipped', names: afterAdmission, why: 'no member admitted this peer' })
+/** Asks the peers to admit this one, one at a time, until one does. */
+async function askAll(examination: Examination, peers: readonly Reached[]): Promise<Admission | null> {
+  const { invitation, tell } = examination
+  const hasTicket = invitation !== null
+  if (peers.length === 0) {
+    tell(skipped(['admission', ...afterAdmission], 'no member could be reached'))
     return null
   }
-
-  async #ask(
-    peer: PeerId,
-    address: string,
-  ): Promise<
-    | Admission
-    | { readonly kind: 'refused'; readonly reason: string; readonly later: boolean }
-    | { readonly kind: 'silent'; readonly reason: string }
-  > {
-    const { mesh, watch } = this.tools
-    const { run } = this.request
-    let answer: HelloAnswer
-    let genesis: Genesis
-    try {
-      answer = await watch('asking to be admitted', async () => {
-        // A member hangs up on a peer that has not asked, and addresses that stay silent take longer than that.
-        await mesh.dial(address)
-        return mesh.hello(peer, { run: null, config: null, name: 'doctor' })
-      })
-      if (!answer.accepted) return { kind: 'refused', reason: answer.reason, later: answer.later }
-      genesis = parseGenesis(answer.genesis)
-    } catch (error) {
-      return { kind: 'silent', reason: (error as Error).message }
+  for (const reached of peers) {
+    const asked = await ask(examination, reached)
+    if ('genesis' in asked) {
+      const { genesis } = asked
+      const run = runIdOf(genesis, sha256)
+      tell({ about: 'admission', answer: { kind: 'accepted', run, name: genesis.name }, hasTicket })
+      return asked
     }
+    if (reached === peers.at(-1)) tell({ about: 'admission', answer: asked, hasTicket })
+  }
+  tell(skipped(afterAdmission, 'no member admitted this peer'))
+  return null
+}
+
+async function ask(
+  { run, mesh, watch }: Examination,
+  { peer, address }: Reached,
+): Promise<Admission | FactAbout<'admission'>['answer']> {
+  try {
+    const answer = await watch('asking to be admitted', async () => {
+      // A member hangs up on a peer that has not asked, and addresses that stay silent take longer than that.
+      await mesh.dial(address)
+      return mesh.hello(peer, { run: null, config: null, name: 'doctor' })
+    })
+    if (!answer.accepted) return { kind: 'refused', reason: answer.reason, later: answer.later, by: peer }
+    const genesis = parseGenesis(answer.genesis)
     const theirs = originOf(genesis, sha256)
-    if (run === null || theirs === run) return { ...answer, genesis }
-    return { kind: 'refused', reason: `it belongs to run ${theirs.slice(0, 12)}`, later: false }
+    if (run === null || theirs === run) return { ...answer, peer, genesis }
+    return { kind: 'refused', reason: `it belongs to run ${theirs.slice(0, 12)}`, later: false, by: peer }
+  } catch (error) {
+    return { kind: 'silent', reason: (error as Error).message, by: peer }
   }
+}
 
-  async #introduce(peer: PeerId): Promise<Introduction> {
-    const { probe, tell, watch } = this.tools
-    let introduction: Introduction = { protocolVersion: null, seenAs: null }
+async function introduce({ probe, tell, watch, log }: Examination, peer: PeerId): Promise<Introduction> {
+  const introduction = await watch('asking for its version', () => probe.introduce(peer)).catch((error) => {
+    log(`the member did not identify itself: ${reasonOf(error)}`)
+    return { protocolVersion: null, seenAs: null }
+  })
+  tell({ about: 'version', own: PROTOCOL_VERSION, theirs: introduction.protocolVersion })
+  return introduction
+}
+
+async function examineNat({ relays, tell, watch }: Examination, member: Introduction | null): Promise<void> {
+  const responders = stunServersAt(relays)
+  const seenAs = member?.seenAs ?? null
+  if (responders.length === 0 && seenAs === null) {
+    const why = 'no peer outside could tell the address that it sees this machine at; a relay could'
+    return tell(skipped(['nat'], why))
+  }
+  const sightings = await watch("asking for this machine's public address", () =>
+    queryStunServers(responders),
+  )
+  tell({ about: 'nat', sightings, seenAs })
+}
+
+/** Relays are tried first, because they are more likely than members to be outside this network. */
+async function examinePorts(examination: Examination, member: PeerId | null): Promise<void> {
+  const { relays, mesh, probe, tell, watch, log } = examination
+  const skip = (why: string) => tell(skipped(['reachable'], why))
+  if (mesh.addresses().every((address) => relayOn(address).length > 0))
+    return skip('this peer is not listening on any address')
+  const others = [
+    ...relays.map((relay) => ({ by: 'relay', peer: peerOf(relay) }) as const),
+    { by: 'member', peer: member } as const,
+  ]
+  for (const { by, peer } of others) {
+    if (peer === null) continue
     try {
-      introduction = await watch('asking for its version', () => probe.introduce(peer))
+      const calledBack = await watch('testing whether this machine can be reached', () =>
+        probe.callBack(peer),
+      )
+      return tell({ about: 'called-back', by, calledBack })
     } catch (error) {
-      this.request.log(`the member did not identify itself: ${reasonOf(error)}`)
+      log(`${peer} could not connect back: ${(error as Error).message}`)
     }
-    tell({ about: 'version', own: PROTOCOL_VERSION, theirs: introduction.protocolVersion })
-    return introduction
   }
+  skip('no peer outside could try to connect to this machine; a member or a relay could')
+}
 
-  async #examineNat(introduction: Introduction | null): Promise<void> {
-    const { tell, watch } = this.tools
-    const responders = stunServersAt(this.relays)
-    const seenAs = introduction?.seenAs ?? null
-    if (responders.length === 0 && seenAs === null) {
-      const why = 'no peer outside could tell the address that it sees this machine at; a relay could'
-      return tell({ about: 'skipped', names: ['nat'], why })
-    }
-    const sightings = await watch("asking for this machine's public address", () =>
-      queryStunServers(responders),
-    )
-    tell({ about: 'nat', sightings, seenAs })
-  }
+async function examinePath({ mesh, probe, punches, tell, watch }: Examination, peer: PeerId): Promise<void> {
+  const current = () => mesh.paths().find((path) => path.peer === peer)
+  const stays =
+    current()?.kind === 'relayed'
+      ? await watch('trying to connect directly', () => punches.outcome(peer))
+      : null
+  const path = current()
+  if (path === undefined)
+    return tell(skipped(['path', 'speed', 'clocks'], 'the connection was lost in the meantime'))
+  tell({ about: 'path', kind: path.kind, address: path.address, stays })
+  const echo = await watch('measuring the connection', () => probe.echo(peer)).catch((error) =>
+    problemOf(error, 'try again when the member is less busy'),
+  )
+  tell({ about: 'speed', echo })
+  tell(await compareClocks(mesh, peer))
+}
 
-  /** Relays are tried first, because they are more likely than members to be outside this network. */
-  async #examinePorts(member: PeerId | null): Promise<void> {
-    const { mesh, probe, tell, watch } = this.tools
-    const skip = (why: string) => tell({ about: 'skipped', names: ['reachable'], why })
-    if (mesh.addresses().every((address) => relayOn(address).length > 0))
-      return skip('this peer is not listening on any address')
-    const others = [
-      ...this.relays.map((relay) => ({ by: 'relay', peer: peerOf(relay) }) as const),
-      { by: 'member', peer: member } as const,
-    ]
-    for (const { by, peer } of others) {
-      if (peer === null) continue
-      try {
-        const calledBack = await watch('testing whether this machine can be reached', () =>
-          probe.callBack(peer),
-        )
-        return tell({ about: 'called-back', by, calledBack })
-      } catch (error) {
-        this.request.log(`${peer} could not connect back: ${(error as Error).message}`)
-      }
-    }
-    skip('no peer outside could try to connect to this machine; a member or a relay could')
-  }
-
-  async #examinePath(peer: PeerId): Promise<void> {
-    const { mesh, probe, punches, tell, watch } = this.tools
-    const current = () => mesh.paths().find((path) => path.peer === peer)
-    const stays =
-      current()?.kind === 'relayed'
-        ? await watch('trying to connect directly', () => punches.outcome(peer))
-        : null
-    const path = current()
-    if (path === undefined) {
-      const why = 'the connection was lost in the meantime'
-      return tell({ about: 'skipped', names: ['path', 'speed', 'clocks'], why })
-    }
-    tell({ about: 'path', kind: path.kind, address: path.address, stays })
-    try {
-      const echo = await watch('measuring the connection', () => probe.echo(peer))
-      tell({ about: 'speed', echo })
-    } catch (error) {
-      tell({ about: 'speed', echo: problemOf(error, 'try again when the member is less busy') })
-    }
-    await this.#compareClocks(peer)
-  }
-
-  async #compareClocks(peer: PeerId): Promise<void> {
-    const { mesh, tell } = this.tools
-    const beforeMs = Date.now()
-    try {
-      const { time } = await mesh.status(peer)
-      const roundTripMs = Date.now() - beforeMs
-      tell({ about: 'clocks', aheadMs: Date.parse(time) - (beforeMs + roundTripMs / 2), roundTripMs })
-    } catch (error) {
-      const why = `the member did not report its time: ${(error as Error).message}`
-      tell({ about: 'skipped', names: ['clocks'], why })
-    }
+async function compareClocks(mesh: Mesh, peer: PeerId): Promise<Fact> {
+  const beforeMs = Date.now()
+  try {
+    const { time } = await mesh.status(peer)
+    const roundTripMs = Date.now() - beforeMs
+    return { about: 'clocks', aheadMs: Date.parse(time) - (beforeMs + roundTripMs / 2), roundTripMs }
+  } catch (error) {
+    return skipped(['clocks'], `the member did not report its time: ${(error as Error).message}`)
   }
 }
 
@@ -362,12 +320,9 @@ interface Reached {
 /** The peers that answered, directly connected ones first. */
 function peersOf(calls: readonly AddressProbe[]): readonly Reached[] {
   const answered = calls.flatMap(({ peer, ...call }) => (peer === null ? [] : [{ peer, ...call }]))
-  const [relayed, others] = [true, false].map((by) =>
-    answered.filter(({ kind }) => (kind === 'relayed') === by),
-  )
-  return [...others, ...relayed].filter(
-    (call, at, all) => all.findIndex(({ peer }) => peer === call.peer) === at,
-  )
+  return answered
+    .sort((a, b) => Number(a.kind === 'relayed') - Number(b.kind === 'relayed'))
+    .filter((call, at, all) => all.findIndex(({ peer }) => peer === call.peer) === at)
 }
 
 /** The outcomes of attempts to upgrade relayed connections to direct ones. */
@@ -386,12 +341,9 @@ class Punches {
   outcome(peer: PeerId): Promise<string | null> {
     const ended = this.#ended.get(peer)
     if (ended !== undefined) return Promise.resolve(ended)
-    return new Promise((resolve) => {
-      const timer = setTimeout(() => resolve(`no direct connection within ${PUNCH_MS / 1000} s`), PUNCH_MS)
-      this.#waiters.set(peer, (reason) => {
-        clearTimeout(timer)
-        resolve(reason)
-      })
-    })
+    const { promise, resolve } = Promise.withResolvers<string | null>()
+    const timer = setTimeout(resolve, PUNCH_MS, `no direct connection within ${PUNCH_MS / 1000} s`)
+    this.#waiters.set(peer, resolve)
+    return promise.finally(() => clearTimeout(timer))
   }
 }

@@ -9,7 +9,6 @@ import { builtinName, isTooLarge } from '../../data/corpus/corpus.js'
 import { hubDataset, silentListener } from '../../data/corpus/source.js'
 import { writeToCache } from '../../data/hub/cache.js'
 import { isHubReference } from '../../data/hub/reference.js'
-import type { SplitRequest } from '../../data/splits/choose-splits.js'
 import { openTokenizer } from '../../data/tokenizers/open-tokenizer.js'
 import { needsWide } from '../../data/tokenizers/tokenizer.js'
 import { supportsMuon as isDecoder } from '../../protocol/inner/muon-work.js'
@@ -33,7 +32,7 @@ import { decoderOf } from '../pretrained/pretrained.js'
 import { besideTrainer, microBatchLimit } from '../setup.js'
 import { textsBeside } from '../store/run-paths.js'
 import { spaceIn, storedBy } from './disk.js'
-import { isProblem, type OnFact, type Problem, problemOf, type WithProgress } from './facts.js'
+import { isProblem, type OnFact, type Problem, problemOf, skipped, type WithProgress } from './facts.js'
 
 /** An engine that has not taken a few steps within this time is too slow to be of use. */
 const CALIBRATION_MS = 120_000
@@ -106,102 +105,61 @@ export async function examineCorpus(
   tell: OnFact,
   watch: WithProgress,
 ): Promise<Corpus> {
-  if (text === null) {
-    tell({
-      about: 'skipped',
-      names: ['corpus'],
-      why: 'no dataset was given; name one with --corpus or in a swarm file',
-    })
-    return { tokens: 0, data: genesis?.data ?? null }
+  const known = genesis?.data ?? null
+  const skip = (why: string, tokens = 0): Corpus => {
+    tell(skipped(['corpus'], why))
+    return { tokens, data: known }
   }
+  if (text === null) return skip('no dataset was given; name one with --corpus or in a swarm file')
   const isOwn = isPrivate(run)
-  if (isOwn && genesis !== null && !text.isGiven && isMissingHere(text.path)) {
-    const { message: what, remedy } = noOwnText()
-    tell({ about: 'corpus', state: { kind: 'wrong', problem: { what, remedy } } })
-    return { tokens: 0, data: genesis.data }
-  }
-  if (genesis?.data.stream !== undefined) {
-    tell({
-      about: 'skipped',
-      names: ['corpus'],
-      why: 'the dataset is streamed, and is looked for when this peer joins',
-    })
-    return { tokens: cachedTokens, data: genesis.data }
-  }
-  if (genesis !== null && !text.isGiven && isMissingHere(text.path)) {
-    const tokens = genesis.data.trainTokens + genesis.data.heldOutTokens
-    tell({ about: 'corpus', state: { kind: 'from-members', tokens } })
-    return { tokens, data: genesis.data }
-  }
-  if (isHubReference(text.path)) return examineHub(text.path, run.data, genesis, tell, watch)
-  if (genesis?.data.tokenizer !== undefined) {
-    const why = "the run's tokenizer is fetched from members when this peer joins"
-    tell({ about: 'skipped', names: ['corpus'], why })
-    return { tokens: 0, data: genesis.data }
-  }
+  const isMissing = known !== null && !text.isGiven && isMissingHere(text.path)
   try {
-    let look: CorpusSummary | null = null
-    const found = (one: CorpusSummary) => {
-      look = one
+    if (isOwn && isMissing) throw noOwnText()
+    if (known?.stream !== undefined)
+      return skip('the dataset is streamed, and is looked for when this peer joins', cachedTokens)
+    if (isMissing) {
+      const tokens = known.trainTokens + known.heldOutTokens
+      tell({ about: 'corpus', state: { kind: 'from-members', tokens } })
+      return { tokens, data: known }
     }
+    if (isHubReference(text.path)) {
+      const lookUp = () => hubDataset(text.path, silentListener, run.data)
+      const { train, heldOut } = await watch('looking up the dataset', lookUp)
+      const megabytes = sum([...train, ...heldOut].map(({ bytes }) => bytes)) / 1e6
+      const exists = `${text.path} exists; its ${megabytes.toFixed(1)} MB will be fetched`
+      return isTooLarge(train)
+        ? skip(`${exists} only as far as training needs them`, cachedTokens)
+        : skip(`${exists} when the peer starts`)
+    }
+    if (known?.tokenizer !== undefined)
+      return skip("the run's tokenizer is fetched from members when this peer joins")
+    const looks: CorpusSummary[] = []
+    const listener = { ...silentListener, found: (look: CorpusSummary) => looks.push(look) }
     const dataset = await watch('reading the dataset', () =>
-      loadDataset(
-        run,
-        text.path,
-        { ...silentListener, found },
-        {
-          packing: isOwn ? undefined : genesis?.data.packing,
-          texts: textsBeside(join(folder, 'run')),
-          mayStream: genesis === null && !isOwn,
-        },
-      ),
+      loadDataset(run, text.path, listener, {
+        packing: isOwn ? undefined : known?.packing,
+        texts: textsBeside(join(folder, 'run')),
+        mayStream: genesis === null && !isOwn,
+      }),
     )
     if (genesis !== null && !isOwn) checkDataset(dataset, genesis)
-    const { train, heldOut } = dataset.tokens
+    const { stream, ...data } = dataset.tokens
     tell({
       about: 'corpus',
       state: {
         kind: 'read',
         source: dataset.source,
-        trainTokens: dataset.manifest.stream?.tokens ?? train.length,
-        heldOutTokens: heldOut.length,
-        look,
+        trainTokens: dataset.manifest.stream?.tokens ?? data.train.length,
+        heldOutTokens: data.heldOut.length,
+        look: looks.at(-1) ?? null,
       },
     })
-    const { stream, ...data } = dataset.tokens
     return { tokens: stream === undefined ? 0 : cachedTokens, data }
   } catch (error) {
     const problem = problemOf(error, 'choose another dataset with --corpus')
     tell({ about: 'corpus', state: { kind: 'wrong', problem } })
-    return { tokens: 0, data: genesis?.data ?? null }
+    return { tokens: 0, data: known }
   }
-}
-
-/** Looks up a dataset without fetching it. */
-async function examineHub(
-  corpus: string,
-  splits: SplitRequest,
-  genesis: Genesis | null,
-  tell: OnFact,
-  watch: WithProgress,
-): Promise<Corpus> {
-  const data = genesis?.data ?? null
-  try {
-    const open = () => hubDataset(corpus, silentListener, splits)
-    const { train, heldOut } = await watch('looking up the dataset', open)
-    const megabytes = [...train, ...heldOut].reduce((sum, { bytes }) => sum + bytes, 0) / 1e6
-    const when = isTooLarge(train) ? 'only as far as training needs them' : 'when the peer starts'
-    tell({
-      about: 'skipped',
-      names: ['corpus'],
-      why: `${corpus} exists; its ${megabytes.toFixed(1)} MB will be fetched ${when}`,
-    })
-    if (isTooLarge(train)) return { tokens: cachedTokens, data }
-  } catch (error) {
-    const problem = problemOf(error, 'choose another dataset with --corpus')
-    tell({ about: 'corpus', state: { kind: 'wrong', problem } })
-  }
-  return { tokens: 0, data }
 }
 
 /** The model's parameter count; null if no engine could open it. */
@@ -220,7 +178,7 @@ async function examineEngine(setup: TrainerSetup, tell: OnFact, watch: WithProgr
     tell({ about: 'engine', engine: { name, reason, threads, parameters, warnings, idleGpu } })
     if (memory !== undefined) tell({ about: 'memory', plan: memory })
     const isShort = memory !== undefined && memory.available !== null && memory.total > memory.available
-    if (isShort) tell({ about: 'skipped', names: ['step'], why: 'there is not enough memory' })
+    if (isShort) tell(skipped(['step'], 'there is not enough memory'))
     else {
       const stepsPerSecond = await watch('timing a training step', () =>
         isSlow(setup, trainer.info) ? estimatedSpeed(setup, trainer.info) : measuredSpeed(trainer),
@@ -260,18 +218,12 @@ async function estimatedSpeed(setup: TrainerSetup, { name, memory }: EngineInfo)
 
 async function measuredSpeed(trainer: Trainer): Promise<number | Problem> {
   const remedy = 'choose a smaller model or batch size, or another engine with --engine'
-  let timer: NodeJS.Timeout | undefined
-  const timeout = new Promise<Problem>((resolve) => {
-    const what = `the engine took no step within ${CALIBRATION_MS / 1000} s`
-    timer = setTimeout(() => resolve({ what, remedy }), CALIBRATION_MS)
-  })
-  try {
-    return await Promise.race([timeout, trainer.initial().then((theta) => trainer.calibrate(theta))])
-  } catch (error) {
-    return problemOf(error, remedy)
-  } finally {
-    clearTimeout(timer)
-  }
+  const what = `the engine took no step within ${CALIBRATION_MS / 1000} s`
+  const timeout = Promise.withResolvers<Problem>()
+  const timer = setTimeout(timeout.resolve, CALIBRATION_MS, { what, remedy })
+  return Promise.race([timeout.promise, trainer.initial().then((theta) => trainer.calibrate(theta))])
+    .catch((error) => problemOf(error, remedy))
+    .finally(() => clearTimeout(timer))
 }
 
 /** Uses made-up tokens, because a step's speed does not depend on them. */

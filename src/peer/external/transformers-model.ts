@@ -8,7 +8,7 @@ import { adapterSchema } from '../../protocol/swarmfile/adapter-schema.js'
 import { type ModelChoice, modelSchema } from '../../protocol/swarmfile/model-schema.js'
 import { predictionsOf } from '../../training/model/config.js'
 import { ensureLocalModel } from '../pretrained/hub-model.js'
-import { isPretrained, readJson, tokenizerIn, writeJson } from '../pretrained/pretrained.js'
+import { isPretrained, noTokenizerError, readJson, tokenizerIn, writeJson } from '../pretrained/pretrained.js'
 
 const size = z.number().int().positive()
 const sizesSchema = z.object({
@@ -34,12 +34,7 @@ export async function describeTransformers(folder: string) {
     )
   // Its size is not compared, as some tokenizers have tokens for images that their model lacks.
   const tokenizer = await tokenizerIn(folder)
-  if (tokenizer === null)
-    throw new UserError(
-      'storage',
-      `${folder} has no tokenizer.json`,
-      'save the tokenizer there too, with transformers: tokenizer.save_pretrained(FOLDER)',
-    )
+  if (tokenizer === null) throw noTokenizerError(folder)
   const usual = modelSchema.parse({ kind: 'transformers' })
   const { hidden_size: width, max_position_embeddings: positions } = sizes
   const model: ModelChoice = {

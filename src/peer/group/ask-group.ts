@@ -4,29 +4,23 @@ import type { PeerId, RunId } from '../../base/ids.js'
 import { UserError } from '../../base/user-error.js'
 import { keyPairOfIdentity } from '../../network/admission/signatures.js'
 import { generateIdentity } from '../../network/identity.js'
-import { createMesh } from '../../network/mesh.js'
 import { peerOf, withPeer } from '../../network/reach/reconnect-queue.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
-import { relayOn } from '../../protocol/ports/paths.js'
 import { type Genesis, parseGenesis } from '../../protocol/swarmfile/genesis.js'
 import { compareStages } from '../../protocol/swarmfile/stages.js'
-import type { Chain, Invitation } from '../../protocol/wire/certificates.js'
+import type { Chain } from '../../protocol/wire/certificates.js'
 import { versionMismatch } from '../../protocol/wire/envelope.js'
 import { loadContacts } from '../join/contacts.js'
 import { Membership } from '../join/membership.js'
 import { loadChain, saveChain } from '../join/stored-membership.js'
-import { clientHandlers } from '../status/query-status.js'
-import { internetFor } from '../status/reachability.js'
+import { createClientMesh, type StatusQuery } from '../status/query-status.js'
 import { loadOrCreateKey } from '../store/identity.js'
 import type { PeerPaths } from '../store/run-paths.js'
 
-export interface GroupQuery {
+/** Its addresses are those in the ticket. */
+export interface GroupQuery extends Omit<StatusQuery, 'run'> {
   readonly paths: PeerPaths
   readonly origin: RunId
-  readonly invitation: Invitation | null
-  /** The addresses in the ticket. */
-  readonly addresses: readonly string[]
-  readonly psk: Uint8Array | null
 }
 
 export interface OfferedRun {
@@ -68,24 +62,8 @@ export async function askGroup(query: GroupQuery, stop: AbortSignal): Promise<Gr
   const addresses = [...new Set([...query.addresses, ...remembered])].filter(
     (address) => !address.includes('/webrtc'),
   )
-  const mesh = await createMesh({
-    privateKey,
-    admissionPolicy: membership,
-    listen: [],
-    psk,
-    reach: {
-      relays: [...new Set(query.addresses.flatMap(relayOn))],
-      relayBytesPerSecond: null,
-      upnp: false,
-      webRtc: false,
-      internet: internetFor(query.addresses),
-    },
-    mdns: false,
-    handlers: clientHandlers,
-    links: [],
-    cluster: '',
-    log: () => {},
-  })
+  const own = { privateKey, admissionPolicy: membership, psk }
+  const mesh = await createClientMesh(own, query.addresses, { webRtc: false })
   const close = () => void mesh.close()
   stop.addEventListener('abort', close)
   try {
@@ -96,10 +74,8 @@ export async function askGroup(query: GroupQuery, stop: AbortSignal): Promise<Gr
         const peer = await mesh.dial(address).catch(() => null)
         if (peer === null || asked.has(peer)) return {}
         asked.add(peer)
-        return askMember(mesh, membership, peer, [
-          address,
-          ...query.addresses.filter((other) => other !== address),
-        ])
+        const others = query.addresses.filter((other) => other !== address)
+        return askMember(mesh, membership, peer, address, others)
       }),
     )
     if (earned !== null) await saveChain(paths.membership, earned)
@@ -114,12 +90,13 @@ export async function askGroup(query: GroupQuery, stop: AbortSignal): Promise<Gr
 const latestFirst = (a: OfferedRun, b: OfferedRun): number =>
   compareStages(b.genesis, a.genesis) || Number(b.state === 'running') - Number(a.state === 'running')
 
-/** @param addresses the one at which it answered, and then those of the ticket */
+/** @param reached the address at which it answered @param others the rest of those in the ticket */
 async function askMember(
   mesh: Mesh,
   membership: Membership,
   peer: PeerId,
-  [reached, ...others]: readonly string[],
+  reached: string,
+  others: readonly string[],
 ): Promise<GroupAnswer> {
   // A member that is just leaving gives no answer.
   const answer = await mesh.hello(peer, { run: null, config: null, name: 'stay' }).catch(() => null)

@@ -2,10 +2,8 @@
 
 import { rm } from 'node:fs/promises'
 import { sum } from '../../base/statistics.js'
-import { UserError } from '../../base/user-error.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
-import { spaceIn } from '../doctor/disk.js'
-import { bytesIn } from '../preflight/capacity.js'
+import { bytesIn, roomIn } from '../preflight/capacity.js'
 import { trimStage } from '../stages/stage-archive.js'
 import { earlierStages } from '../stages/stage-folders.js'
 import { groupPaths, runPaths } from '../store/run-paths.js'
@@ -14,10 +12,9 @@ const KEPT_STAGES = 3
 
 /** The bytes that a run can get in the folder. @throws UserError if it cannot be written */
 export async function diskRoom(folder: string, maxBytes: number): Promise<number> {
-  const space = await spaceIn(folder)
-  if ('remedy' in space) throw new UserError('storage', space.what, space.remedy)
+  const room = await roomIn(folder)
   const models = await Promise.all(earlierStages(folder).map((stage) => bytesIn(runPaths(stage).checkpoints)))
-  return Math.min(maxBytes, space.freeBytes + (await bytesIn(folder)) - sum(models))
+  return Math.min(maxBytes, room - sum(models))
 }
 
 /**

@@ -154,10 +154,10 @@ export function withModelOfRun(genesis: Genesis, swarm: SwarmFile): SwarmFile {
 }
 
 /** Compares everything except the stop rule, which each peer chooses for itself. */
-function differenceFrom(genesis: Genesis, run: RunConfig): string {
+export function differenceFrom(genesis: Genesis, run: RunConfig, where = 'on this machine'): string {
   const { stop: _, ...kept } = withValues(genesis.run, genesis.written)
   const { stop: __, ...asked } = portableRun(run)
-  return runDifference(canonicalJson(kept), canonicalJson(asked), ['in the run', 'on this machine'])
+  return runDifference(canonicalJson(kept), canonicalJson(asked), ['in the run', where])
 }
 
 /** The configuration as canonical JSON, which peers compare to tell whether they mean the same run. */

@@ -34,9 +34,8 @@ export async function resolveIdentity(
 ): Promise<Identity> {
   if (kept === null) return asNewPeer(disk, resume, warn)
   const owner = await disk.owner()
-  const key = await loadOrCreateKey(disk.paths.key, generateIdentity)
+  const { key, replica } = await openIdentity(disk, warn)
   const self = identityOf(key)
-  const replica = await disk.replica(self, warn)
   const begun = owner !== null || !replica.isEmpty
   if (begun) checkOwner(disk, owner ?? self, self)
   // The founder writes its log before the run's genesis exists, so for any other peer an empty log is normal.
@@ -50,7 +49,7 @@ export async function resolveIdentity(
   warn(
     `${found}. It must not vote again without a full record of its earlier votes, so it joins the run as a new peer. What is left of the old one is in ${aside ?? disk.paths.root}.`,
   )
-  const identity = await fresh(disk, warn)
+  const identity = await openIdentity(disk, warn)
   const handed = chain === null ? null : certifyNewKey(kept, key, chain, identity.key)
   if (handed !== null) await saveChain(disk.paths.membership, handed)
   if (siteKey !== null) await saveSiteKey(disk.paths, siteKey)
@@ -67,10 +66,10 @@ async function asNewPeer(
   if (aside !== null)
     warn(`This peer starts afresh; files that another peer left in its folder have been moved to ${aside}.`)
   if (!resume) await disk.forgetRounds()
-  return fresh(disk, warn)
+  return openIdentity(disk, warn)
 }
 
-async function fresh(disk: PeerDisk, warn: (message: string) => void): Promise<Identity> {
+async function openIdentity(disk: PeerDisk, warn: (message: string) => void): Promise<Identity> {
   const key = await loadOrCreateKey(disk.paths.key, generateIdentity)
   return { key, replica: await disk.replica(identityOf(key), warn), snapshot: null }
 }

@@ -18,7 +18,7 @@ import { GROUP, limitsOf, MAX_CHAIN, siteInChain } from '../../protocol/wire/cer
 import { writeTicket } from '../../protocol/wire/ticket.js'
 import { checkGroupRun, markGroup } from '../group/founder-files.js'
 import { type PeerPaths, runPaths } from '../store/run-paths.js'
-import { errorCode, storeError } from '../store/store-error.js'
+import { ifMissing } from '../store/store-error.js'
 import { loadContacts } from './contacts.js'
 import { loadGenesis } from './founding.js'
 import { invite } from './membership.js'
@@ -87,6 +87,7 @@ export async function issueTicket(
   // A browser only calls, which needs no relay's secret.
   const some =
     kind === 'link' ? linkAddresses(all) : ticketAddresses(all.map((one) => withSecret(one, known)))
+  const toRun = { run, name: genesis.name, addresses: some }
   if (genesis.run.membership === 'open') {
     if (asked !== undefined)
       throw new UserError(
@@ -94,7 +95,7 @@ export async function issueTicket(
         'this run is open to everyone, so a ticket cannot restrict anyone',
         'leave out --role, --no-invites, --uses and --site, or found a new run with --set run.membership=ticket',
       )
-    const ticket = writeTicket({ run, name: genesis.name, addresses: some, invitation: null })
+    const ticket = writeTicket({ ...toRun, invitation: null })
     return { ticket, invitation: null, run, expires: null, limits: {} }
   }
   const key = await keyOf(paths.key)
@@ -136,25 +137,17 @@ export async function issueTicket(
     )
   if (kind === 'group') await markGroup(folder)
   const siteKey = site && (await loadSiteKey(paths, key, limitsOf(chain)))
-  const ticket = writeTicket({
-    run,
-    name: genesis.name,
-    addresses: some,
-    invitation: { ...invitation, siteKey },
-  })
+  const ticket = writeTicket({ ...toRun, invitation: { ...invitation, siteKey } })
   const { holder } = invitation.chain[invitation.chain.length - 1]
   return { ticket, invitation: holder, run, expires, limits: limitsOf(invitation.chain) ?? {} }
 }
 
 async function keyOf(path: string): Promise<Uint8Array> {
-  try {
-    return new Uint8Array(await readFile(path))
-  } catch (error) {
-    if (errorCode(error) !== 'ENOENT') throw storeError('read', path, error)
-    throw new UserError(
-      'storage',
-      `the key ${path} is missing, so the ticket cannot be signed`,
-      'restore the key from a backup, or use the folder of another peer of the run',
-    )
-  }
+  const key = await readFile(path).catch(ifMissing(path, null))
+  if (key !== null) return new Uint8Array(key)
+  throw new UserError(
+    'storage',
+    `the key ${path} is missing, so the ticket cannot be signed`,
+    'restore the key from a backup, or use the folder of another peer of the run',
+  )
 }

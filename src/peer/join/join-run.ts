@@ -59,7 +59,7 @@ import {
 } from './founding.js'
 import { RunSearch } from './joining.js'
 import { localBase } from './local-base.js'
-import { localText } from './local-text.js'
+import { localText, type RunFetch } from './local-text.js'
 import type { Membership } from './membership.js'
 import { announceCluster, findCluster } from './placement.js'
 
@@ -208,11 +208,7 @@ export async function continueRun(
   if (isRetired(kept)) return awaitNextStage(kept, cluster, entering)
   // A swarm file describes how its run began, and cannot know what the founder has changed in a handover.
   if (options.swarm !== null && kept.handover === undefined) checkSameRun(kept, options.swarm.run)
-  const model = await modelOf(kept, options)
-  const text = await textOf(kept, model, cluster, options, entering)
-  const base = await baseOf(kept, cluster, options, entering)
-  const external = await externalOf(kept, cluster, options, entering)
-  return { ...entered(kept, options, text, cluster), isKept: true, base, external }
+  return { ...(await equippedFor(kept, cluster, options, entering)), isKept: true }
 }
 
 /** Calls the members until one of them is in a later stage, which aborts this start. */
@@ -239,14 +235,7 @@ export async function joinRun(given: PeerOptions, inbox: Inbox, entering: JoinCo
   if (membership !== null && options.swarm !== null && genesis.handover === undefined)
     checkSameFile(genesis, options.swarm.run, options.swarm.name)
   checkEffects({ model: options.model ?? undefined }, options.listen, genesis.run)
-  const cluster = await clusterOfJoiner(options, genesis, entering)
-  const model = await modelOf(genesis, options)
-  const text = await textOf(genesis, model, cluster, options, entering)
-  return {
-    ...entered(genesis, options, text, cluster),
-    base: await baseOf(genesis, cluster, options, entering),
-    external: await externalOf(genesis, cluster, options, entering),
-  }
+  return equippedFor(genesis, await clusterOfJoiner(options, genesis, entering), options, entering)
 }
 
 async function clusterOfJoiner(
@@ -276,9 +265,6 @@ function clusterFor(
 
 const isUnplaced = ({ cluster, swarm }: PeerOptions): boolean => cluster === null && swarm === null
 
-const modelOf = ({ run }: Genesis, { model, swarm, folder }: PeerOptions): Promise<ModelChoice> =>
-  findCustomModel(run.model, [model, swarm?.run.model.module], runPaths(folder).model)
-
 /** Members only serve data to peers that have entered the run. */
 function enterAt({ mesh, membership, contacts = [] }: JoinContext, genesis: Genesis, cluster: string): void {
   membership?.enter(genesis, () => ({ leader: null, leaderAddresses: [] }))
@@ -286,50 +272,50 @@ function enterAt({ mesh, membership, contacts = [] }: JoinContext, genesis: Gene
   for (const { peer, addresses } of contacts) mesh.call(peer, addresses, 'memory')
 }
 
-async function baseOf(
-  genesis: Genesis,
-  cluster: string,
-  { role, swarm, folder, maxMemory }: PeerOptions,
-  entering: JoinContext,
-): Promise<string | undefined> {
-  const { frozen, run, data: manifest } = genesis
-  if (frozen === undefined || run.adapter === undefined || role === 'holder') return undefined
-  checkCanFit(decoderOf(run.model, manifest.vocabulary), run.adapter, maxMemory, true)
-  const enter = () => enterAt(entering, genesis, cluster)
-  const wanted = { ...entering, manifest, paths: runPaths(folder), own: swarm?.run.warmStart, enter }
-  return localBase(frozen, run.adapter.baseBits, wanted)
-}
-
-async function externalOf(
+/** Gets what it takes to train in an existing run: the model's code, the text, the base and an external program. */
+async function equippedFor(
   genesis: Genesis,
   cluster: string,
   options: PeerOptions,
   entering: JoinContext,
-): Promise<ExternalModel | undefined> {
-  if (!isExternal(genesis.run)) return undefined
-  const enter = () => enterAt(entering, genesis, cluster)
-  return joinExternal(genesis, options, {
-    ...entering,
-    manifest: genesis.data,
-    paths: runPaths(options.folder),
-    enter,
-  })
+): Promise<JoinedRun> {
+  const { run, data: manifest } = genesis
+  const paths = runPaths(options.folder)
+  const wanted = { ...entering, manifest, paths, enter: () => enterAt(entering, genesis, cluster) }
+  const model = await findCustomModel(
+    run.model,
+    [options.model, options.swarm?.run.model.module],
+    paths.model,
+  )
+  const text = await textOf(genesis, model, options, wanted)
+  return {
+    ...entered(genesis, options, text, cluster),
+    base: await baseOf(genesis, options, wanted),
+    external: isExternal(run) ? await joinExternal(genesis, options, wanted) : undefined,
+  }
+}
+
+async function baseOf(
+  { frozen, run, data }: Genesis,
+  { role, swarm, maxMemory }: PeerOptions,
+  wanted: RunFetch,
+): Promise<string | undefined> {
+  if (frozen === undefined || run.adapter === undefined || role === 'holder') return undefined
+  checkCanFit(decoderOf(run.model, data.vocabulary), run.adapter, maxMemory, true)
+  return localBase(frozen, run.adapter.baseBits, { ...wanted, own: swarm?.run.warmStart })
 }
 
 async function textOf(
   genesis: Genesis,
   model: ModelChoice,
-  cluster: string,
   options: PeerOptions,
-  entering: JoinContext,
+  wanted: RunFetch,
 ): Promise<FittedText> {
   checkTrainerOptions(options, genesis.run)
   if (isLoop(genesis.run)) return { dataset: unknownData, run: genesis.run }
-  const enter = () => enterAt(entering, genesis, cluster)
-  const text = await localText(genesis, model, options, { ...entering, enter })
+  const text = await localText(genesis, model, options, wanted)
   // Neighbours that join while this peer fetches the base model get the dataset here, and not from another cluster.
-  if (!isPrivate(genesis.run))
-    entering.mesh.serve(new CorpusCopy(text.dataset, genesis.run.data.shards).serve)
+  if (!isPrivate(genesis.run)) wanted.mesh.serve(new CorpusCopy(text.dataset, genesis.run.data.shards).serve)
   return text
 }
 

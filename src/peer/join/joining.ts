@@ -39,12 +39,7 @@ export class RunSearch {
   readonly #failures = new Map<string, string>()
   /** Why each address could not be reached, from which a remedy is chosen. */
   readonly #failedDials = new Map<string, DialFailure>()
-  #resolve: (found: Genesis) => void = () => {}
-  #reject: (error: Error) => void = () => {}
-  readonly #found = new Promise<Genesis>((resolve, reject) => {
-    this.#resolve = resolve
-    this.#reject = reject
-  })
+  readonly #found = Promise.withResolvers<Genesis>()
   readonly #asked = new Set<PeerId>()
   readonly #retries = new Map<PeerId, NodeJS.Timeout>()
   #patience: NodeJS.Timeout | undefined
@@ -90,11 +85,11 @@ export class RunSearch {
       this.#giveUpIfEnded(mesh)
     }, endedMs)
     const away = setTimeout(() => this.#explainHome(true), awayMs)
-    const stopped = () => this.#reject(new DOMException('stopped', 'AbortError'))
+    const stopped = () => this.#found.reject(new DOMException('stopped', 'AbortError'))
     stop.addEventListener('abort', stopped)
     if (stop.aborted) stopped()
     try {
-      return await this.#found
+      return await this.#found.promise
     } finally {
       this.#over = true
       for (const timer of this.#retries.values()) clearTimeout(timer)
@@ -112,24 +107,19 @@ export class RunSearch {
   }
 
   async #call(mesh: Mesh, address: string, stop: AbortSignal): Promise<void> {
-    let settled = false
-    void this.#found.then(
-      () => (settled = true),
-      () => (settled = true),
-    )
-    for (let pauseMs = 250; !settled && !stop.aborted; pauseMs = Math.min(4_000, 2 * pauseMs)) {
+    for (let pauseMs = 250; !this.#over && !stop.aborted; pauseMs = Math.min(4_000, 2 * pauseMs)) {
       try {
         this.#called = await this.#dial(mesh, address)
         return this.greet(mesh, this.#called)
       } catch (error) {
         this.#failures.set(address, (error as Error).message)
         this.#failedDials.set(address, diagnosed(error))
-        if (error instanceof UserError && error.kind === 'usage') return this.#reject(error)
+        if (error instanceof UserError && error.kind === 'usage') return this.#found.reject(error)
         this.#explainHome(false)
         if (this.#isLate && isByKey(address)) this.#giveUpIfEnded(mesh)
         await Promise.race([
           new Promise((resolve) => setTimeout(resolve, pauseMs)),
-          this.#found.catch(() => {}),
+          this.#found.promise.catch(() => {}),
         ])
       }
     }
@@ -152,7 +142,7 @@ export class RunSearch {
       const { what, remedy } = versionMismatch(answer.otherVersion)
       // A peer that was only discovered, and did not accept this one, may belong to another run.
       if (answer.accepted || peer === this.#called)
-        return this.#reject(new UserError('refused', `cannot join through ${peer}: ${what}`, remedy))
+        return this.#fail('refused', { what: `cannot join through ${peer}: ${what}`, remedy })
     }
     if (!answer.accepted) {
       if (answer.refusal === 'unconfirmed' && !this.#over) {
@@ -167,16 +157,11 @@ export class RunSearch {
         answer.refusal === 'used-up' || answer.refusal === 'closed'
           ? 'if this machine has used it, add --resume --out ITS-FOLDER; otherwise '
           : ''
-      this.#reject(
-        new UserError(
-          'refused',
-          `${peer} did not admit this peer: ${answer.reason}`,
-          this.options.invitation === null && this.options.swarm !== null
-            ? "use that run's swarm file, seed and corpus, or start a run of your own"
-            : `${toReturn}ask a member of the run for a new ticket, made with \`skein ticket RUN-FOLDER\``,
-        ),
-      )
-      return
+      const remedy =
+        this.options.invitation === null && this.options.swarm !== null
+          ? "use that run's swarm file, seed and corpus, or start a run of your own"
+          : `${toReturn}ask a member of the run for a new ticket, made with \`skein ticket RUN-FOLDER\``
+      return this.#fail('refused', { what: `${peer} did not admit this peer: ${answer.reason}`, remedy })
     }
     const genesis = parseGenesis(answer.genesis)
     const id = originOf(genesis, sha256)
@@ -186,7 +171,7 @@ export class RunSearch {
     }
     const { leader, leaderAddresses } = answer
     if (leader !== null) mesh.call(leader, leaderAddresses)
-    this.#resolve(genesis)
+    this.#found.resolve(genesis)
   }
 
   #askAgain(mesh: Mesh, peer: PeerId, why: string): void {
@@ -269,27 +254,28 @@ export class RunSearch {
 
   #giveUpIfEnded(mesh: Mesh): void {
     const ended = this.#endedRun()
-    if (ended !== null && ended !== causes.noHole && !mesh.isPunching())
-      this.#reject(new UserError('network', ended.what, ended.remedy))
+    if (ended !== null && ended !== causes.noHole && !mesh.isPunching()) this.#fail('network', ended)
   }
 
   #giveUp(mesh: Mesh, afterMs: number): void {
     if (this.options.bootstrap.length === 0) return
     const cause = this.#endedRun() ?? this.#noWayOut()
-    if (cause !== null) return this.#reject(new UserError('network', cause.what, cause.remedy))
+    if (cause !== null) return this.#fail('network', cause)
     if (this.#called !== null) {
       const what = `${this.#called} is connected, but has not admitted this peer within ${afterMs / 1000} s${this.#tried()}`
-      return this.#reject(new UserError('network', what, unansweredRemedy))
+      return this.#fail('network', { what, remedy: unansweredRemedy })
     }
     const calls = mesh.attempts().map((attempt) => `\n  ${attemptLine(attempt)}`)
-    this.#reject(
-      new UserError(
-        'network',
-        `no peer of the run answered within ${afterMs / 1000} s${this.#tried()}${calls.join('')}`,
+    this.#fail('network', {
+      what: `no peer of the run answered within ${afterMs / 1000} s${this.#tried()}${calls.join('')}`,
+      remedy:
         this.#homeNetworkProblem()?.remedy ??
-          'check that a peer of the run is up and that its address has not changed; `skein peer` prints it at startup',
-      ),
-    )
+        'check that a peer of the run is up and that its address has not changed; `skein peer` prints it at startup',
+    })
+  }
+
+  #fail(kind: 'refused' | 'network', { what, remedy }: Problem): void {
+    this.#found.reject(new UserError(kind, what, remedy))
   }
 
   #tried(): string {

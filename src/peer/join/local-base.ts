@@ -8,20 +8,17 @@ import type { FrozenBase } from '../../protocol/swarmfile/base-model.js'
 import { basePathIn, cacheFrozenBase, findOrRebuildBase } from '../checkpoints/frozen-base.js'
 import { openStoredModel } from '../checkpoints/stored-model.js'
 import { corpusReports } from '../dataset/corpus-reports.js'
-import { askMembers, type CorpusFetch } from '../dataset/fetched-corpus.js'
+import { askMembers } from '../dataset/fetched-corpus.js'
 import { cachedBase, findBase } from '../pretrained/base-file.js'
 import { ensureLocalModel } from '../pretrained/hub-model.js'
 import { waitForLock } from '../store/folder-lock.js'
-import type { RunPaths } from '../store/run-paths.js'
 import { readRange } from '../store/safetensors-file.js'
 import { ensureFolder } from '../store/versioned-files.js'
+import type { RunFetch } from './local-text.js'
 
-export interface BaseFetch extends CorpusFetch {
-  readonly paths: RunPaths
+interface BaseFetch extends RunFetch {
   /** The model that this machine's swarm file starts from. */
   readonly own: string | undefined
-  /** Has to be called before members serve anything. */
-  enter(): void
 }
 
 /** @returns its path @throws UserError if nobody provides it */

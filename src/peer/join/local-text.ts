@@ -34,11 +34,13 @@ import {
 import { emptyDataset, needsNoData } from '../holder.js'
 import type { PeerOptions } from '../options/peer-options.js'
 import type { Reporter } from '../reporter.js'
-import { groupPaths, runPaths, textsBeside } from '../store/run-paths.js'
+import { groupPaths, type RunPaths, textsBeside } from '../store/run-paths.js'
 import { withClassNumbers } from '../upgrade/class-numbers.js'
 import { ownFile } from './founding.js'
 
-interface Entering extends Pick<CorpusFetch, 'mesh' | 'stop'> {
+/** What it takes to get a run's files from its members. */
+export interface RunFetch extends CorpusFetch {
+  readonly paths: RunPaths
   readonly reporter: Reporter
   /** Called before members are asked for anything. */
   enter(): void
@@ -49,14 +51,17 @@ export async function localText(
   genesis: Genesis,
   model: ModelChoice,
   options: PeerOptions,
-  entering: Entering,
+  wanted: RunFetch,
 ): Promise<FittedText> {
   const { corpus, swarm, folder } = options
   const { data: manifest } = genesis
   if (swarm === null && !isPrivate(genesis.run)) checkLayout(genesis.run, options)
-  const wanted = { ...entering, manifest, paths: runPaths(folder) }
-  if (manifest.tokenizer !== undefined) entering.enter()
-  const data = await withTokenizer(genesis, wanted, swarm?.run.data.tokenizer ?? null)
+  let { data } = genesis.run
+  if (manifest.tokenizer !== undefined) {
+    wanted.enter()
+    const tokenizer = await localTokenizer(wanted, manifest.tokenizer, swarm?.run.data.tokenizer ?? null)
+    data = { ...data, tokenizer }
+  }
   const run = withClassNumbers({ ...genesis.run, model, data }, manifest)
   if (!isPrivate(run)) return { run, dataset: await commonText(genesis, run, options, wanted) }
   if (needsNoData(options, run)) return { run, dataset: await emptyDataset(run, manifest) }
@@ -65,7 +70,7 @@ export async function localText(
     corpus: corpus ?? swarm?.run.data.corpus ?? ownFile,
     ...layoutOf(swarm?.run.data ?? options),
   }
-  const listener = corpusReports(entering.reporter.privately, entering.stop)
+  const listener = corpusReports(wanted.reporter.privately, wanted.stop)
   return loadOwnText(
     unfitted({ ...run, data: own }, genesis),
     options.resume ? listener : refusingIdleLayout(listener),
@@ -88,10 +93,10 @@ async function commonText(
   genesis: Genesis,
   run: RunConfig,
   options: PeerOptions,
-  wanted: CorpusFetch & Entering,
+  wanted: RunFetch,
 ): Promise<Dataset> {
   const { corpus, folder } = options
-  const { manifest, reporter, stop, enter } = wanted
+  const { manifest, paths, reporter, stop, enter } = wanted
   const fromMembers = async () => {
     enter()
     return datasetOfTokens(run, await corpusFromMembers(wanted), manifest)
@@ -102,7 +107,6 @@ async function commonText(
   const mayBeOutdated = options.resume && !options.founder
   const texts = options.checkedStage === undefined ? textsBeside(folder) : groupPaths(folder).cache
   if (isStreamed(manifest)) {
-    const paths = runPaths(folder)
     let files = await storedStreamFiles(paths, manifest)
     if (files === null) {
       enter()
@@ -160,16 +164,6 @@ export function corpusPath(genesis: Genesis, { corpus, swarm }: PeerOptions): st
 /** If the newest revision of the run's own dataset is asked for, uses the run's revision instead. */
 const pinRevision = (asked: string | null, ofRun: string | null): string | null =>
   asked !== null && ofRun !== null && asked === withoutRevision(ofRun) ? ofRun : asked
-
-/** The run's data configuration, with the tokenizer's path on this machine. */
-async function withTokenizer(
-  { run, data }: Genesis,
-  wanted: CorpusFetch,
-  own: string | null,
-): Promise<Genesis['run']['data']> {
-  if (data.tokenizer === undefined) return run.data
-  return { ...run.data, tokenizer: await localTokenizer(wanted, data.tokenizer, own) }
-}
 
 /** The run's corpus on Hugging Face, at the revision used when the run was founded; null for any other. */
 function publicCorpus({ run, data }: Genesis): string | null {

@@ -11,8 +11,7 @@ import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import type { StopConfig } from '../../protocol/swarmfile/stop-schema.js'
-import { runDifference } from '../upgrade/run-difference.js'
-import { ownFile, portableRun, withModelOfRun } from './founding.js'
+import { differenceFrom, ownFile, portableRun, withModelOfRun } from './founding.js'
 
 export interface Resumed {
   /** The swarm file with the run as it was founded, and with the paths of its files on this machine. */
@@ -47,9 +46,7 @@ export function withOriginalConfig(
       remedy(key),
     )
   }
-  const { stop: _, ...kept } = genesis.run
-  const { stop: __, ...now } = portableRun(withModelOfRun(founded, swarm).run)
-  const difference = runDifference(canonicalJson(kept), canonicalJson(now), ['in the run', 'in the file'])
+  const difference = differenceFrom(founded, withModelOfRun(founded, swarm).run, 'in the file')
   const isStopTyped = keys.some((key) => key === 'run.stop' || key.startsWith('run.stop.'))
   const run = placed(genesis, swarm.run, isStopTyped ? asked.stop : genesis.run.stop)
   // A swarm file describes how its run began, and cannot know what the founder has changed since.

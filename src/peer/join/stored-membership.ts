@@ -4,15 +4,15 @@ import { readdir, readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
-import { keyPairOfIdentity } from '../../network/admission/signatures.js'
-import type { Genesis } from '../../protocol/swarmfile/genesis.js'
-import { originOf } from '../../protocol/swarmfile/genesis.js'
+import { type KeyPair, keyPairOfIdentity } from '../../network/admission/signatures.js'
+import { type Genesis, originOf } from '../../protocol/swarmfile/genesis.js'
 import { offerOf } from '../../protocol/swarmfile/stages.js'
 import {
   type Chain,
   certify,
   chainSchema,
   packChain,
+  type Scope,
   scopeOf,
   unpackChain,
 } from '../../protocol/wire/certificates.js'
@@ -43,7 +43,6 @@ export async function loadChain(path: string): Promise<Chain | null> {
  * anyone who can read that peer's key could use it to make a ticket. Null if none of them is a member.
  */
 export async function chainFromFolder(root: string, genesis: Genesis, holder: PeerId): Promise<Chain | null> {
-  const run = originOf(genesis, sha256)
   for (const name of await readdir(dirname(peerPaths(root, 'any').root))) {
     const { key, membership } = peerPaths(root, name)
     const bytes = await readIfThere(key)
@@ -51,14 +50,7 @@ export async function chainFromFolder(root: string, genesis: Genesis, holder: Pe
     const member = keyPairOfIdentity(bytes)
     const chain = member.id === genesis.founder ? [] : await loadChain(membership)
     if (chain === null || member.id === holder || !mayVouch(chain)) continue
-    const body = {
-      holder,
-      kind: 'member',
-      expires: null,
-      through: chain.at(-1)?.through ?? null,
-      scope: offerOf(genesis),
-    } as const
-    return [...chain, certify(run, member.id, body, member.sign)]
+    return vouchFor(holder, member, chain, genesis, offerOf(genesis))
   }
   return null
 }
@@ -76,11 +68,15 @@ export function certifyNewKey(
   newKey: Uint8Array,
 ): Chain | null {
   if (!mayVouch(chain)) return null
-  const [before, after] = [keyPairOfIdentity(oldKey), keyPairOfIdentity(newKey)]
-  const through = chain.at(-1)?.through ?? null
   const scope = chain.length === 0 ? offerOf(genesis) : scopeOf(chain)
-  const body = { holder: after.id, kind: 'member', expires: null, through, scope } as const
-  return [...chain, certify(originOf(genesis, sha256), before.id, body, before.sign)]
+  return vouchFor(keyPairOfIdentity(newKey).id, keyPairOfIdentity(oldKey), chain, genesis, scope)
+}
+
+/** Extends a member's chain to another key, which counts as having come with the same ticket. */
+function vouchFor(holder: PeerId, member: KeyPair, chain: Chain, genesis: Genesis, scope?: Scope): Chain {
+  const through = chain.at(-1)?.through ?? null
+  const body = { holder, kind: 'member', expires: null, through, scope } as const
+  return [...chain, certify(originOf(genesis, sha256), member.id, body, member.sign)]
 }
 
 export async function readIfThere(path: string): Promise<Uint8Array | null> {

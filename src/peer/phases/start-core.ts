@@ -52,10 +52,7 @@ export async function startCore(peer: PreparedPeer): Promise<RunningPeer> {
   const finishedBefore = lastEnd(disk.paths.status, entered.run)
   if (finishedBefore !== undefined) await markFinished(disk.run.checkpoints, finishedBefore.version)
   const ends: Ends = { isRunStopped: false, deserted: null }
-  let fail: (error: unknown) => void = () => {}
-  const broken = new Promise<never>((_, reject) => {
-    fail = reject
-  })
+  const { promise: broken, reject: fail } = Promise.withResolvers<never>()
   broken.catch(() => {})
   const started: RealPeer = assembleCore(peer, {
     setup: { ...setupOf(peer), finishedBefore },

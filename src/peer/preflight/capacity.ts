@@ -7,8 +7,6 @@ import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { spaceIn, storedBy } from '../doctor/disk.js'
 import type { Reporter } from '../reporter.js'
 
-const vectorBytes = (parameters: number): number => Float32Array.BYTES_PER_ELEMENT * parameters
-
 /**
  * A short run or a mere worker needs far less than the upper bound, so only a disk without room for one version
  * and the next is refused.
@@ -20,7 +18,7 @@ const vectorBytes = (parameters: number): number => Float32Array.BYTES_PER_ELEME
 export function judgeDisk(run: RunConfig, parameters: number, folder: string, room: number): string | null {
   const most = storedBy(run, parameters).reduce((sum, { bytes }) => sum + bytes, 0)
   if (most <= room) return null
-  const least = 2 * vectorBytes(parameters)
+  const least = 2 * Float32Array.BYTES_PER_ELEMENT * parameters
   const what = `${folder} has room for ${gigabytes(room)}, but this model takes between ${gigabytes(least)} and ${gigabytes(most)} there`
   const remedy = 'free some space, or choose a folder on a larger disk with --out'
   if (room < least) throw new UserError('storage', what, remedy)
@@ -34,11 +32,16 @@ export async function checkCapacity(
   folder: string,
   reporter: Pick<Reporter, 'warn'>,
 ): Promise<void> {
+  const warning = judgeDisk(run, parameters, folder, await roomIn(folder))
+  if (warning !== null) reporter.warn(warning)
+}
+
+/** The bytes that a folder can grow to. @throws UserError if it cannot be written */
+export async function roomIn(folder: string): Promise<number> {
   const space = await spaceIn(folder)
   if ('remedy' in space) throw new UserError('storage', space.what, space.remedy)
   // A resumed run has written much of what it needs already.
-  const warning = judgeDisk(run, parameters, folder, space.freeBytes + (await bytesIn(folder)))
-  if (warning !== null) reporter.warn(warning)
+  return space.freeBytes + (await bytesIn(folder))
 }
 
 /** Other peers of this machine may remove files meanwhile. */

@@ -99,21 +99,11 @@ function entryOf(value: Known) {
 
 /** The description of a tensor: name, dimensions from the innermost outwards, type and offset. */
 function infoOf({ name, shape }: GgufTensor, type: number, at: number): Uint8Array {
-  const text = new TextEncoder().encode(name)
-  const bytes = new Uint8Array(8 + text.length + 4 + 8 * shape.length + 4 + 8)
-  const view = new DataView(bytes.buffer)
-  view.setBigUint64(0, BigInt(text.length), true)
-  bytes.set(text, 8)
-  let place = 8 + text.length
-  view.setUint32(place, shape.length, true)
-  place += 4
-  for (const extent of shape.toReversed()) {
-    view.setBigUint64(place, BigInt(extent), true)
-    place += 8
-  }
-  view.setUint32(place, type, true)
-  view.setBigUint64(place + 4, BigInt(at), true)
-  return bytes
+  const text = Buffer.from(name)
+  const u32 = (value: number) => Buffer.from(Uint32Array.of(value).buffer)
+  const u64 = (value: number) => Buffer.from(BigUint64Array.of(BigInt(value)).buffer)
+  const extents = shape.toReversed().map(u64)
+  return Buffer.concat([u64(text.length), text, u32(shape.length), ...extents, u32(type), u64(at)])
 }
 
 function encoded(values: Float32Array, type: keyof typeof types): Uint8Array {

@@ -48,10 +48,10 @@ export async function publicAddress(
 }
 
 /** The text of a model's config.json. Downloads nothing else. @throws UserError if there is none */
-export async function configOf(place: string, listener: HubListener = silentListener): Promise<string> {
+export async function configOf(place: string): Promise<string> {
   const [{ fetchConfig }, { hubEndpoint }] = await library()
   const text = isHubReference(place)
-    ? await fetchConfig(hubModel(place), await hubEndpoint(process.env, listener))
+    ? await fetchConfig(hubModel(place), await hubEndpoint(process.env, silentListener))
     : await readFile(join(place, 'config.json'), 'utf8').catch(() => null)
   if (text !== null) return text
   throw new UserError('data', `${place} has no config.json`, 'give a whole model that transformers saved')

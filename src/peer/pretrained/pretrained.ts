@@ -152,7 +152,8 @@ const writeText = (path: string, text: string): Promise<void> =>
  * @throws UserError that says what is wrong with it
  */
 export async function openPretrained(folder: string): Promise<PretrainedModel> {
-  const { choice, vocabulary } = await readSizes(folder)
+  const config = join(folder, CONFIG)
+  const { choice, vocabulary } = sizesOf(await readJson(config), config)
   const { path, tensors: floats } = await readWeights(folder)
   const decoder = decoderOf(choice, vocabulary)
   const problem = await tensorMismatch(floats, decoder)
@@ -178,17 +179,19 @@ export async function tokenizerIn(folder: string, vocabulary?: number): Promise<
   return plain && withSpecialTokens(plain, await pretrainedTokens(folder, plain))
 }
 
+export const noTokenizerError = (folder: string): UserError =>
+  new UserError(
+    'storage',
+    `${folder} has no ${TOKENIZER}`,
+    'save the tokenizer there too, with transformers: tokenizer.save_pretrained(FOLDER)',
+  )
+
 /** All parameters in one vector. */
 export const thetaOf = ({ model, vocabulary, tensors }: WholeModel): Promise<Float32Array> =>
   fromPretrained(tensors, decoderOf(model, vocabulary))
 
-interface Weights {
-  readonly path: string
-  readonly tensors: readonly LazyTensor[]
-}
-
 /** Large models are split into several files, with an index that tells which tensor is in which. */
-export async function readWeights(folder: string): Promise<Weights> {
+export async function readWeights(folder: string): Promise<Pick<PretrainedModel, 'path' | 'tensors'>> {
   const path = join(folder, WEIGHTS)
   if (existsSync(path)) return { path, tensors: await openSafetensors(path) }
   const index = join(folder, INDEX)
@@ -217,18 +220,8 @@ export async function readWeights(folder: string): Promise<Weights> {
 /** The index of a model in several files. Only accepts file names beside the index. */
 const indexSchema = z.object({ weight_map: z.record(z.string(), z.string().regex(/^[\w-][\w.-]*$/)) })
 
-async function readSizes(folder: string) {
-  const path = join(folder, CONFIG)
-  return sizesOf(await readJson(path), path)
-}
-
 export async function readJson(path: string): Promise<unknown> {
-  let text: string
-  try {
-    text = await readFile(path, 'utf8')
-  } catch (error) {
-    throw storeError('read', path, error)
-  }
+  const text = await readFile(path, 'utf8').catch((error) => Promise.reject(storeError('read', path, error)))
   return parseJson(text, path)
 }
 

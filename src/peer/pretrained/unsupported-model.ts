@@ -1,5 +1,5 @@
 // Says what a path or address is, if it was given as a trained model and skein cannot read it as one.
-import { existsSync, readdirSync, type Stats, statSync } from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { UserError } from '../../base/user-error.js'
 import { type DataFile, localFile } from '../../data/corpus/data-file.js'
@@ -61,7 +61,7 @@ async function ofFolder(folder: string): Promise<Refusal | null> {
   const names = readdirSync(folder)
   const files = await Promise.all(
     names
-      .filter((name) => statOf(join(folder, name))?.isFile())
+      .filter((name) => statSync(join(folder, name), { throwIfNoEntry: false })?.isFile())
       .map(async (name) => ({ ...(await localFile(join(folder, name))), name })),
   )
   const read = [...weightsAmong(names), ...peftFiles, 'tokenizer.json']
@@ -109,8 +109,6 @@ async function ofFile(path: string): Promise<Refusal | null> {
     remedy: 'load the model with transformers, call model.save_pretrained(FOLDER), and give that folder',
   }
 }
-
-const statOf = (path: string): Stats | undefined => statSync(path, { throwIfNoEntry: false })
 
 async function beginsWith({ read, bytes }: DataFile, ...marks: readonly string[]): Promise<boolean> {
   const start = Buffer.from(await read(0, Math.min(bytes, 64))).toString('latin1')

@@ -156,11 +156,8 @@ export class Aggregates {
   }
 
   async #average(team: readonly CheckedPart[], own: Manifest, codec = own.codec): Promise<Manifest> {
-    const {
-      compression,
-      format,
-      rounds: { coding },
-    } = this.parts
+    const { compression, format } = this.parts
+    const { coding } = this.parts.rounds
     if (team[0]?.manifest !== own) return own
     const sketches = team.map(({ payload, sketch }) => (payload === null ? team[0].sketch : sketch))
     const parts = team.map((part, i) => summarizePart(part, sketches[i], sketches[(i + 1) % team.length]))

@@ -2,8 +2,7 @@
 
 import type { PeerId } from '../../base/ids.js'
 import type { EffectOf } from '../../protocol/core/events.js'
-import type { Mesh } from '../../protocol/ports/mesh.js'
-import { maxFillerBytes } from '../../protocol/ports/mesh.js'
+import { type Mesh, maxFillerBytes } from '../../protocol/ports/mesh.js'
 import { RoundAborted } from '../../protocol/ports/trainer.js'
 import type { Dispatch } from './driver.js'
 import { reasonOf } from './reason.js'

@@ -29,13 +29,9 @@ export class Driver {
   readonly #timers = new Map<TimerName, () => void>()
   #isDispatching = false
   #hasFailed = false
-  #resolve: (ending: Ending) => void = () => {}
-  #reject: (error: unknown) => void = () => {}
+  readonly #end = Promise.withResolvers<Ending>()
   /** Resolves with the outcome when the peer ends. Rejects if the core or an effect throws, which is always a bug. */
-  readonly ended = new Promise<Ending>((resolve, reject) => {
-    this.#resolve = resolve
-    this.#reject = reject
-  })
+  readonly ended = this.#end.promise
 
   constructor(
     setup: PeerSetup,
@@ -63,7 +59,7 @@ export class Driver {
     } catch (error) {
       this.#hasFailed = true
       this.close()
-      this.#reject(error)
+      this.#end.reject(error)
     } finally {
       this.#isDispatching = false
     }
@@ -100,7 +96,7 @@ export class Driver {
         return
       case 'end':
         this.close()
-        this.#resolve(effect)
+        this.#end.resolve(effect)
         return
       default:
         this.carryOut(effect)

@@ -10,8 +10,7 @@ import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import type { FinalStats, Manifest, Message } from '../../protocol/core/messages.js'
 import type { Report } from '../../protocol/core/reports.js'
 import type { ExactMatch } from '../../protocol/inner/exact-match.js'
-import type { Mesh } from '../../protocol/ports/mesh.js'
-import { type BulkContent, type BulkName, NoSubscribers } from '../../protocol/ports/mesh.js'
+import { type BulkContent, type BulkName, type Mesh, NoSubscribers } from '../../protocol/ports/mesh.js'
 import type { Evaluation } from '../../protocol/ports/trainer.js'
 import type { Revocation } from '../../protocol/wire/fields.js'
 import type { Aggregates } from './aggregates.js'
@@ -97,7 +96,7 @@ export class Executor {
   constructor(private readonly parts: ExecutorParts) {}
 
   readonly carryOut = (effect: OutwardEffect): void => {
-    const { mesh, rounds, duties, report } = this.parts
+    const { mesh, contributions, rounds, duties, report } = this.parts
     switch (effect.type) {
       case 'send':
         if (effect.message.type === 'welcome' && effect.message.snapshot !== null)
@@ -122,9 +121,9 @@ export class Executor {
       case 'forget-replica':
         return duties.forgetReplica()
       case 'hold-payload':
-        return duties.holdPayload(effect)
+        return void contributions.hold(effect.payload, effect.donors, effect.atOnce)
       case 'drop-payloads':
-        return duties.dropPayloads(effect)
+        return contributions.drop(effect.payloads)
       case 'apply-outer':
         return duties.applyOuter(effect)
       case 'save-snapshot':
@@ -134,9 +133,9 @@ export class Executor {
       case 'make-broadcast':
         return this.parts.broadcasts.make(effect)
       case 'fetch-theta':
-        return this.parts.fetches.fetchTheta(effect)
+        return this.parts.fetches.fetch(effect, 'theta-ready', 'theta-failed')
       case 'fetch-model':
-        return this.parts.fetches.fetchModel(effect)
+        return this.parts.fetches.fetch(effect, 'model-ready', 'model-failed')
       case 'pull-contribution':
         return this.#pull(effect)
       case 'train':

@@ -62,21 +62,17 @@ export class ModelFetches {
 
   constructor(private readonly parts: FetchParts) {}
 
-  fetchTheta(effect: EffectOf<'fetch-theta'>): void {
-    const { version } = effect
+  /** Gets a version, and then dispatches one of these events. */
+  fetch(
+    request: ThetaRequest,
+    ready: 'theta-ready' | 'model-ready',
+    failed: 'theta-failed' | 'model-failed',
+  ): void {
+    const { version } = request
     const { dispatch } = this.parts
-    this.#ensureHeld(effect).then(
-      () => dispatch({ type: 'theta-ready', version }),
-      (error) => dispatch({ type: 'theta-failed', version, reason: reasonOf(error) }),
-    )
-  }
-
-  fetchModel(effect: EffectOf<'fetch-model'>): void {
-    const { version } = effect
-    const { dispatch } = this.parts
-    this.#ensureHeld(effect).then(
-      () => dispatch({ type: 'model-ready', version }),
-      (error) => dispatch({ type: 'model-failed', version, reason: reasonOf(error) }),
+    this.#ensureHeld(request).then(
+      () => dispatch({ type: ready, version }),
+      (error) => dispatch({ type: failed, version, reason: reasonOf(error) }),
     )
   }
 

@@ -22,7 +22,7 @@ import {
 } from '../../protocol/ports/trainer.js'
 import type { GradientEncoder } from './coding.js'
 import { computeAll, type JobWorld } from './jobs.js'
-import type { TimeTracker } from './time-tracker.js'
+import type { TimeTracker } from './usage.js'
 import type { World } from './world.js'
 
 /**

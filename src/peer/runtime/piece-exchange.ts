@@ -120,14 +120,14 @@ export class PieceExchange {
         const { norm, targets } = got ?? own
         members.push({ norm, targets, bytes: got?.values ?? null })
       }
-      const { limit, plausible } = judgeNorms(members, before, clip)
+      const { limit, plausible, excused } = judgeNorms(members, before, clip)
       this.#norms = members.map(({ norm }) => norm)
       heard.limit = limit
       const { bytes, corrupt, cosines } = await runJob(world, 'averagePiece', {
         ...{ gradient: own.values, start, end, members, plausible },
         measuresAgreement: piece === place,
       })
-      for (const member of corrupt) observed.corrupt.add(member)
+      for (const member of corrupt) if (!excused.includes(member)) observed.corrupt.add(member)
       if (cosines !== null) observed.cosines.push(cosines)
       for (const id of this.parts.members)
         if (id !== self) this.parts.send(id, { type: 'mean', team, step, piece, values: bytes })

@@ -1,11 +1,11 @@
-// Vector arithmetic on a worker's position, which means its local parameters, and on its residual. All operations work
-// in slices, so that the event loop stays responsive.
+// Vector arithmetic on a worker's position, which means its local parameters. All operations work in slices, so that
+// the event loop stays responsive.
 
 import { inSlices } from '../../base/slices.js'
-import type { Vector, WritableVector } from '../../base/vectors.js'
+import type { Vector } from '../../base/vectors.js'
 import type { Codec } from '../../protocol/vectors/codec.js'
 import type { Named } from '../../protocol/vectors/elementwise.js'
-import { positionAfter, type Residual, undoingRound } from '../../protocol/vectors/error-feedback.js'
+import { positionAfter, type Residual } from '../../protocol/vectors/error-feedback.js'
 import { type Fragment, fragmentAt, lengthOf } from '../../protocol/vectors/fragments.js'
 import { type MixingState, mixIn } from '../../protocol/vectors/mixing.js'
 import { decodeLazily } from './contents.js'
@@ -44,11 +44,6 @@ export class Positions {
 
   addScaledDifference(start: Vector, share: number, from: Vector, to: Vector): Promise<Float32Array> {
     return this.#build('end = start + share * (to - from)', { start, share, from, to })
-  }
-
-  /** Undoes the change that a refused or expired round made to the residual, and writes the result to `rest`. */
-  undoResidualChange(residual: Vector, change: Residual<Vector>, rest: WritableVector): Promise<void> {
-    return computeAll(this.world, undoingRound, { residual, ...change }, { rest })
   }
 
   /**

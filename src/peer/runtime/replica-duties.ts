@@ -1,3 +1,5 @@
+// Carries out a replica's duties: writes its log, takes outer steps, and saves, serves and installs snapshots.
+
 import type { Hash, Index, PeerId, Version } from '../../base/ids.js'
 import { heartbeatMs, silenceMs } from '../../protocol/core/deadlines.js'
 import type { EffectOf, HardState } from '../../protocol/core/events.js'
@@ -157,14 +159,6 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
     log.reset({ index: 0, term: 0 }, snapshots.clear()).catch(fail)
   }
 
-  holdPayload({ payload, donors, atOnce }: EffectOf<'hold-payload'>): void {
-    void this.parts.contributions.hold(payload, donors, atOnce)
-  }
-
-  dropPayloads({ payloads }: EffectOf<'drop-payloads'>): void {
-    this.parts.contributions.drop(payloads)
-  }
-
   applyOuter(effect: EffectOf<'apply-outer'>): void {
     const { dispatch, isFatal, fail } = this.parts
     const installs = this.#installs
@@ -248,10 +242,7 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
       this.#offersToKeep = offersKept(this.parts.parameters)
     }, forget)
     this.#encoded.set(version, encoded)
-    for (const old of this.#encoded.keys()) {
-      if (this.#encoded.size <= encodedKept) break
-      this.#encoded.delete(old)
-    }
+    for (const old of [...this.#encoded.keys()].slice(0, -encodedKept)) this.#encoded.delete(old)
     return encoded
   }
 

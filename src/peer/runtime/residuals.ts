@@ -4,9 +4,9 @@
 // the verdict. If a contribution is refused or expires, its change to the residual is undone.
 
 import type { Vector, WritableVector } from '../../base/vectors.js'
-import type { Residual } from '../../protocol/vectors/error-feedback.js'
+import { type Residual, undoingRound } from '../../protocol/vectors/error-feedback.js'
 import type { GradientEncoder } from './coding.js'
-import type { Positions } from './positions.js'
+import { computeAll, type JobWorld } from './jobs.js'
 
 export class Residuals {
   /** The accumulated compression error, assuming that all pending contributions are applied; null if there is none. */
@@ -18,7 +18,7 @@ export class Residuals {
 
   /** @param pending the contributions that await their verdicts, whose changes may still have to be undone */
   constructor(
-    private readonly positions: Positions,
+    private readonly world: JobWorld,
     private readonly memory: Pick<GradientEncoder, 'newVector'>,
     private readonly pending: ReadonlyMap<unknown, { readonly residual: Residual<Vector> | null }>,
   ) {}
@@ -39,7 +39,7 @@ export class Residuals {
     if (change === null || residual === null) return residual
     if (residual === change.after) return change.before
     const rest = await this.acquireBuffer(residual.length)
-    await this.positions.undoResidualChange(residual, change, rest)
+    await computeAll(this.world, undoingRound, { residual, ...change }, { rest })
     return rest
   }
 

@@ -30,7 +30,7 @@ import { Positions, type UnmergedContribution } from './positions.js'
 import { reasonOf } from './reason.js'
 import { Residuals } from './residuals.js'
 import type { StepExchange, StepExchanges } from './step-exchange.js'
-import type { TimeTracker } from './time-tracker.js'
+import type { TimeTracker } from './usage.js'
 import type { World } from './world.js'
 
 type RestoredRecord = Pick<WorkerRecord, 'contributions' | 'residual'> &
@@ -117,7 +117,7 @@ export class Rounds {
 
   constructor(private readonly parts: RoundParts) {
     this.#positions = new Positions(parts.world)
-    this.#residuals = new Residuals(this.#positions, parts, this.#pending)
+    this.#residuals = new Residuals(parts.world, parts, this.#pending)
     const trainer: OverlappingTrainer = {
       train: async (round, onStep) => {
         const [exchange, attempt] = [this.#exchange, this.#attempt]

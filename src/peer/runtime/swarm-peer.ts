@@ -4,7 +4,6 @@
 import type { Version } from '../../base/ids.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import { neededVersions } from '../../protocol/core/needed-versions.js'
-import type { Report } from '../../protocol/core/reports.js'
 import type { PeerSetup, PeerState } from '../../protocol/core/state.js'
 import { fragmentCount } from '../../protocol/outer/fragments.js'
 import { isWatched } from '../../protocol/outer/harm.js'
@@ -21,42 +20,31 @@ import { type Dispatch, Driver, type DriverObserver, type OutwardEffect } from '
 import { Executor, type ExecutorParts, type ServedThetas } from './executor.js'
 import { type FetchedThetas, ModelFetches } from './model-fetches.js'
 import { Probes } from './probes.js'
-import {
-  type DeltaBase,
-  type DurableEntries,
-  type DurableSnapshots,
-  type LatestStates,
-  ReplicaDuties,
-} from './replica-duties.js'
+import { type LatestStates, ReplicaDuties, type ReplicaParts } from './replica-duties.js'
 import type { Rounds } from './rounds.js'
 import type { World } from './world.js'
 
 export interface SwarmPeerParts<Whole>
   extends Pick<
-    ExecutorParts,
-    'mesh' | 'evaluate' | 'initialModel' | 'checkpoint' | 'conclude' | 'corpus' | 'shutOut'
-  > {
-  readonly log: DurableEntries
+      ExecutorParts,
+      'mesh' | 'evaluate' | 'initialModel' | 'checkpoint' | 'conclude' | 'corpus' | 'shutOut'
+    >,
+    Pick<ReplicaParts<Whole>, 'log' | 'snapshots' | 'deltaBase' | 'report' | 'isFatal'> {
   readonly payloads: DurablePayloads
-  readonly snapshots: DurableSnapshots<Whole>
   readonly states: LatestStates<Whole> & FetchedThetas & ServedThetas
   readonly setup: PeerSetup
   readonly world: World
-  readonly deltaBase: DeltaBase
   /** Allocates the buffer for a broadcast or a delta. By default, buffers are in memory. */
   readonly newRoom?: AllocateContent
   /** The storage for the best version. It is absent if this peer keeps no checkpoints. */
   readonly bestStore?: BestStore
   /** Creates the components that carry out the peer's rounds. */
   readonly work: (dispatch: Dispatch) => Pick<ExecutorParts, 'rounds' | 'apart'>
-  readonly report: (report: Report) => void
   /** Called before each effect is carried out. */
   readonly beforeEffect: (effect: OutwardEffect, state: PeerState) => void
   readonly observer: DriverObserver
   /** Receives every event that results from an effect; by default the driver does. */
   readonly dispatch?: Dispatch
-  /** Whether an error, such as a full disk, keeps this peer from continuing. */
-  readonly isFatal: (error: unknown) => boolean
   /** Called with an error after which this peer cannot continue. */
   readonly fail: (error: unknown) => void
 }
@@ -69,7 +57,7 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
   readonly #executor: Executor
 
   constructor(parts: SwarmPeerParts<Whole>) {
-    const { setup, world, mesh, log, payloads, snapshots, states, deltaBase, report, isFatal, fail } = parts
+    const { setup, world, mesh, payloads, states, report, fail } = parts
     const { parameters, run } = setup
     const dispatch: Dispatch = parts.dispatch ?? ((event) => this.driver.dispatch(event))
     const { density } = run.compression
@@ -81,58 +69,30 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
       merges: run.apart === 'train',
       isWatched: isWatched(run, parameters),
     }
-    const contributions = new Contributions(mesh, format, payloads, dispatch, fail, world)
-    const duties = new ReplicaDuties({
-      ...{
-        mesh,
-        world,
-        log,
-        snapshots,
-        states,
-        deltaBase,
-        contributions,
-        parameters,
-        report,
-        dispatch,
-        isFatal,
-        fail,
-      },
-      send: (to, message) => this.#executor.send(to, message),
-    })
-    const { fragments } = format
-    const { evaluate, initialModel, checkpoint, conclude, corpus, shutOut } = parts
-    const codecs = codecsOf({ ...run.compression, codec: 'auto' })
-    const tools = { density, newRoom: parts.newRoom ?? allocateInMemory, world, dispatch }
-    const fetches = new ModelFetches({ ...tools, mesh, states, deltaBase, parameters, fragments })
     const theta = (version: Version) => states.theta(version)
     const warn = (message: string) => report({ type: 'warning', message })
-    const broadcasts = new Broadcasts({ ...tools, theta })
-    const probes = new Probes({ theta, contributions, codecs, evaluate, warn, dispatch })
+    const contributions = new Contributions(mesh, format, payloads, dispatch, fail, world)
+    const newRoom = parts.newRoom ?? allocateInMemory
+    // Each component takes what it needs of these.
+    const shared = { ...parts, parameters, density, contributions, newRoom, theta, warn, dispatch }
+    const fetches = new ModelFetches({ ...shared, fragments: format.fragments })
+    const broadcasts = new Broadcasts(shared)
+    const probes = new Probes({ ...shared, codecs: codecsOf({ ...run.compression, codec: 'auto' }) })
     this.contributions = contributions
     this.best = new BestVersion({
-      ...{ mesh, parameters, dispatch },
+      ...shared,
       digestOf: downlinkOf(run) === 'fp32' ? undefined : (theta) => digestOf(theta, world),
       store: setup.examples === undefined ? undefined : parts.bestStore,
       held: theta,
-      warn,
     })
-    const work = parts.work(dispatch)
-    this.rounds = work.rounds
+    const { rounds, apart } = parts.work(dispatch)
+    this.rounds = rounds
     this.#executor = new Executor({
-      aggregates: new Aggregates({
-        mesh,
-        format,
-        compression: run.compression,
-        rounds: work.rounds,
-        world,
-        warn,
-        dispatch,
-      }),
-      best: this.best,
-      benchmarks: new Benchmarks({ mesh, rounds: work.rounds, world, warn, dispatch }),
-      ...{ mesh, states, contributions, duties, fetches, broadcasts, probes, report, dispatch },
-      ...{ evaluate, initialModel, checkpoint, conclude, corpus, shutOut },
-      ...work,
+      ...shared,
+      ...{ rounds, apart, fetches, broadcasts, probes, best: this.best },
+      duties: new ReplicaDuties({ ...shared, send: (to, message) => this.#executor.send(to, message) }),
+      aggregates: new Aggregates({ ...shared, rounds, format, compression: run.compression }),
+      benchmarks: new Benchmarks({ ...shared, rounds }),
     })
     const carryOut = (effect: OutwardEffect): void => {
       parts.beforeEffect(effect, this.driver.state)

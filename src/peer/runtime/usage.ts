@@ -17,6 +17,9 @@ export interface LoopDelay {
 
 export type CountedTraffic = Pick<Traffic, 'sent' | 'received' | 'interClusterSent'>
 
+/** Records how a worker spends its time. */
+export type TimeTracker = Pick<UsageMeter, 'begin' | 'stepped' | 'roundDone'>
+
 export class UsageMeter {
   readonly time: TimeMeter
   #beganAt: number | null = null

@@ -77,11 +77,7 @@ export async function withPeersStopped<Result>(
   const releases: (() => Promise<void>)[] = []
   try {
     for (const { lock, root } of peersIn(folder))
-      releases.push(
-        await (wait
-          ? waitForLock(lock, wait)
-          : lockPeer(lock, basename(root)).then((held) => () => held.release())),
-      )
+      releases.push(wait ? await waitForLock(lock, wait) : (await lockPeer(lock, basename(root))).release)
     return await change()
   } finally {
     for (const release of releases) await release()

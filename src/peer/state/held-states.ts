@@ -1,6 +1,7 @@
 // The outer states that a thread holds, and their vectors' places: the newest, and the slots of a few others.
 import type { Hash, Version } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
+import { mapValues } from '../../base/records.js'
 import { statesKept } from '../../protocol/outer/memory.js'
 import type { Rule } from '../../protocol/outer/rule.js'
 import { digestsOf, type StateDigests } from '../../protocol/outer/snapshot.js'
@@ -59,10 +60,7 @@ export class HeldStates {
   advance(next: State, { stateDigest }: StateDigests): void {
     this.#newest = next
     this.#slots.set(stateDigest, next.slots)
-    for (const old of this.#slots.keys()) {
-      if (this.#slots.size <= statesKept) break
-      this.#slots.delete(old)
-    }
+    for (const old of [...this.#slots.keys()].slice(0, -statesKept)) this.#slots.delete(old)
   }
 
   /** Forgets all older states but these, and leaves these places alone until the next call. */
@@ -116,8 +114,7 @@ export class HeldStates {
   }
 
   #slotCopies({ vectors }: Slots): TransferableState['slots'] {
-    const copies = Object.entries(vectors).map(([name, { place }]) => [name, this.copyAt(place)])
-    return Object.fromEntries(copies)
+    return mapValues(vectors, ({ place }) => this.copyAt(place))
   }
 }
 

@@ -98,22 +98,16 @@ export class HeldThetas {
   }
 
   /** Adds a theta that was fetched from another peer. */
-  fetched(version: Version, values: Float32Array): void {
-    this.#keep(version, { values, own: null })
+  fetched(version: Version, theta: Float32Array | FetchedFile): void {
+    const held = theta instanceof Float32Array ? { values: theta, own: null } : { place: theta, users: 0 }
+    this.#keep(version, held)
   }
 
-  fetchedFile(version: Version, place: FetchedFile): void {
-    this.#keep(version, { place, users: 0 })
-  }
-
-  made(version: Version, values: TransferableVector): void {
+  /** Adds the theta of a new state: its values, or its place in the files. */
+  made(version: Version, theta: TransferableVector | VectorIndex): void {
     this.#current = version
-    this.#keep(version, { values, own: values })
-  }
-
-  addFromFile(version: Version, place: VectorIndex): void {
-    this.#current = version
-    this.#keep(version, { place, users: 0 })
+    const held = typeof theta === 'number' ? { place: theta, users: 0 } : { values: theta, own: theta }
+    this.#keep(version, held)
   }
 
   #keep(newest: Version, theta: Theta | ThetaInFile): void {

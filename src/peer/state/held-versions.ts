@@ -63,8 +63,7 @@ export class HeldVersions {
     this.#newest = version
     this.#states.set(version, { ledger, phases, digest, stateDigest, places })
     this.#states.delete(version - statesKept)
-    if (theta === null) this.thetas.addFromFile(version, places.theta)
-    else this.thetas.made(version, theta)
+    this.thetas.made(version, theta === null ? places.theta : theta)
     this.onFreed()
   }
 

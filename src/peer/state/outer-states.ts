@@ -11,7 +11,7 @@ import type { NeededVersions } from '../../protocol/core/needed-versions.js'
 import { basesOf } from '../../protocol/outer/delay-compensation.js'
 import { fragmentCount } from '../../protocol/outer/fragments.js'
 import type { Snapshot, StateDigests } from '../../protocol/outer/snapshot.js'
-import type { BulkContent, Fetched } from '../../protocol/ports/mesh.js'
+import type { BulkContent, Fetched, FetchedFile } from '../../protocol/ports/mesh.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
 import type { ServedThetas } from '../runtime/executor.js'
 import type { FetchedThetas } from '../runtime/model-fetches.js'
@@ -68,13 +68,8 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
 
   /** Creates the state of a new run. */
   found(theta: Float32Array, ledger: LedgerState): Promise<StateDigests> {
-    return this.#turns(() =>
-      this.#install(
-        { theta, slots: {}, phases: new Array<number>(fragmentCount(this.setup)).fill(0) },
-        ledger,
-        null,
-      ),
-    )
+    const phases = new Array<number>(fragmentCount(this.setup)).fill(0)
+    return this.#turns(() => this.#install({ theta, slots: {}, phases }, ledger, null))
   }
 
   /**
@@ -136,17 +131,15 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
   }
 
   /** Adds a fetched theta without the rest of the outer state, as on a peer that is only a worker. */
-  holdTheta(version: Version, values: Float32Array, isExact = true): void {
-    if (this.#hasComputed(version)) return
-    this.#thetas.fetched(version, values)
-    this.#announce(version, isExact)
+  holdTheta(version: Version, theta: Float32Array | FetchedFile, isExact = true): void {
+    if (!this.#hasComputed(version)) {
+      this.#thetas.fetched(version, theta)
+      this.#announce(version, isExact)
+    } else if ('close' in theta) theta.close()
   }
 
   async takeTheta(version: Version, fetched: Fetched, isExact = true): Promise<void> {
-    if (fetched instanceof Uint8Array) return this.holdTheta(version, await vectorOf(fetched), isExact)
-    if (this.#hasComputed(version)) return fetched.close()
-    this.#thetas.fetchedFile(version, fetched)
-    this.#announce(version, isExact)
+    this.holdTheta(version, fetched instanceof Uint8Array ? await vectorOf(fetched) : fetched, isExact)
   }
 
   /** A worker's download may arrive after it has become a replica, and must not replace a part of its state. */

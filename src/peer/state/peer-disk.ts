@@ -1,7 +1,7 @@
 // Everything that a peer stores on disk, opened and closed together.
 
 import { mkdir, readFile, rm, rmdir, stat } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { type PeerId, peerId } from '../../base/ids.js'
 import { moveFile } from '../../base/node/write-aside.js'
 import type { UserError } from '../../base/user-error.js'
@@ -15,7 +15,7 @@ import { PayloadStore } from '../store/payloads.js'
 import { type HeldLog, ReplicaLog } from '../store/replica-log.js'
 import { keepPrivate } from '../store/run-folder.js'
 import { type PeerPaths, peerPaths, type RunPaths, runPaths } from '../store/run-paths.js'
-import { errorCode, storeError } from '../store/store-error.js'
+import { errorCode, ifMissing, storeError } from '../store/store-error.js'
 import { moveValidationSet } from '../upgrade/validation-set.js'
 import { DurableLog, entryCodec } from './durable-log.js'
 
@@ -98,12 +98,7 @@ export class PeerDisk {
   /** The owner of the log in this folder, even if the log has been lost; null if there never was one. */
   async owner(): Promise<PeerId | null> {
     const { replica } = this.paths
-    try {
-      return peerId((await readFile(replica, 'utf8')).trim())
-    } catch (error) {
-      if (errorCode(error) === 'ENOENT') return null
-      throw storeError('read', replica, error)
-    }
+    return readFile(replica, 'utf8').then((text) => peerId(text.trim()), ifMissing(replica, null))
   }
 
   /** Removes the rounds of a worker that starts afresh, since it has nothing to resend. */
@@ -125,8 +120,7 @@ export class PeerDisk {
     for (const path of [journal, key, membership, payloads, snapshots, worker, replica]) {
       if (!(await exists(path))) continue
       folder ??= await this.#newFolder()
-      const aside = join(folder, path.slice(dirname(path).length + 1))
-      await moveFile(path, aside)
+      await moveFile(path, join(folder, basename(path)))
     }
     return folder
   }
@@ -174,12 +168,4 @@ export class PeerDisk {
   }
 }
 
-async function exists(path: string): Promise<boolean> {
-  try {
-    await stat(path)
-    return true
-  } catch (error) {
-    if (errorCode(error) === 'ENOENT') return false
-    throw storeError('read', path, error)
-  }
-}
+const exists = (path: string): Promise<boolean> => stat(path).then(() => true, ifMissing(path, false))

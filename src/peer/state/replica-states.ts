@@ -2,36 +2,27 @@
 
 import type { Version } from '../../base/ids.js'
 import type { DurableState, PeerState } from '../../protocol/core/state.js'
-import type { Mesh } from '../../protocol/ports/mesh.js'
 import type { Trainer } from '../../protocol/ports/trainer.js'
 import { InitialVersion, readInitialModel } from '../checkpoints/initial-version.js'
 import { saveModelFiles } from '../checkpoints/run-checkpoints.js'
 import { initialParameters } from '../checkpoints/warm-start.js'
 import { corpusReports } from '../dataset/corpus-reports.js'
 import { saveGenesis } from '../join/founding.js'
-import type { Identity } from '../join/identity.js'
-import type { JoinedRun } from '../join/join-run.js'
 import { withNotices } from '../notices.js'
-import type { PeerOptions } from '../options/peer-options.js'
+import type { EnteredPeer } from '../phases/enter-run.js'
 import { ensureLocalModel } from '../pretrained/hub-model.js'
-import type { Reporter } from '../reporter.js'
 import { reasonOf } from '../runtime/reason.js'
 import { withSnapshot } from '../runtime/replica-duties.js'
 import type { RunFigures } from '../setup.js'
 import { largeState } from './installing.js'
 import { type OnHeld, OuterStates } from './outer-states.js'
-import type { PeerDisk } from './peer-disk.js'
 import { beginReplica, restoreReplica } from './restore.js'
 import { SnapshotFiles } from './snapshot-files.js'
 
-export interface ReplicaStatesParts {
-  readonly options: PeerOptions
-  readonly disk: PeerDisk
-  readonly identity: Identity
-  readonly mesh: Mesh
-  readonly reporter: Reporter
-  readonly entered: JoinedRun
-}
+export type ReplicaStatesParts = Pick<
+  EnteredPeer,
+  'options' | 'disk' | 'identity' | 'mesh' | 'reporter' | 'entered'
+>
 
 export class ReplicaStates {
   readonly states: OuterStates

@@ -4,9 +4,8 @@ import pLimit from 'p-limit'
 import type { Version } from '../../base/ids.js'
 import type { BulkContent } from '../../protocol/ports/mesh.js'
 import type { DurableSnapshots } from '../runtime/replica-duties.js'
-import { removeFenced } from '../store/fence.js'
 import { openSnapshot, type StorableSnapshot, saveSnapshot } from '../store/snapshot.js'
-import { listVersions } from '../store/versioned-files.js'
+import { keepVersions } from '../store/versioned-files.js'
 
 export class SnapshotFiles implements DurableSnapshots<StorableSnapshot> {
   readonly #turns = pLimit(1)
@@ -35,17 +34,14 @@ export class SnapshotFiles implements DurableSnapshots<StorableSnapshot> {
    */
   replaceBy(snapshot: StorableSnapshot): Promise<void> {
     return this.#turns(async () => {
-      for (const { version, path } of await listVersions(this.folder))
-        if (version > snapshot.ledger.version) await removeFenced(path)
+      await keepVersions(this.folder, (all) => all.filter((version) => version <= snapshot.ledger.version))
       await saveSnapshot(this.folder, snapshot)
     })
   }
 
   /** Removes all snapshots. @throws StoreError */
   clear(): Promise<void> {
-    return this.#turns(async () => {
-      for (const { path } of await listVersions(this.folder)) await removeFenced(path)
-    })
+    return this.#turns(() => keepVersions(this.folder, () => []))
   }
 
   /** Resolves once nothing is being written. */

@@ -23,7 +23,8 @@ export class EndWatch {
   #told: { readonly rule: string; readonly endMs: number } | null = null
   /** `about` is the leader and the rule that this peer knew when it last asked. */
   #asked = { about: '', at: 0, pauseMs: 0 }
-  #tuned: Tuned | null = null
+  /** What this peer last learned while it had no ledger. */
+  tuned: Tuned | null = null
   #isClosed = false
 
   constructor(
@@ -39,11 +40,6 @@ export class EndWatch {
     const agoMs = Math.max(0, this.world.date() - date)
     const leftMs = outlook.leftMs === null ? null : Math.max(0, outlook.leftMs - agoMs)
     return { ...outlook, elapsedMs: outlook.elapsedMs + agoMs, leftMs }
-  }
-
-  /** What this peer last learned while it had no ledger. */
-  get tuned(): Tuned | null {
-    return this.#tuned
   }
 
   /** Called once a second. */
@@ -78,8 +74,8 @@ export class EndWatch {
   }
 
   #learnTuned({ tuned, committed: index }: Answer): void {
-    if (tuned === undefined || this.#isClosed || canonicalJson(tuned) === canonicalJson(this.#tuned)) return
-    this.#tuned = tuned
+    if (tuned === undefined || this.#isClosed || canonicalJson(tuned) === canonicalJson(this.tuned)) return
+    this.tuned = tuned
     this.report({ type: 'tuned', index, ...tuned })
   }
 

@@ -116,7 +116,7 @@ function known({ lead, replica, replicas }: PeerState): readonly Address[] {
   return presentMembers(ledger).map(({ id, addresses }) => ({ peer: id, addresses }))
 }
 
-const connectedReplicas = ({ replicas }: PeerState, peers: readonly PeerId[]): readonly PeerId[] =>
+export const connectedReplicas = ({ replicas }: PeerState, peers: readonly PeerId[]): readonly PeerId[] =>
   replicas.map(({ peer }) => peer).filter((peer) => peers.includes(peer))
 
 /** A worker that reaches only other workers needs the replicas' new addresses. */

@@ -4,6 +4,8 @@ import type { PeerId, RunId } from '../../base/ids.js'
 import { UserError } from '../../base/user-error.js'
 import { generateIdentity } from '../../network/identity.js'
 import { createMesh } from '../../network/mesh.js'
+import type { MeshOptions } from '../../network/mesh-options.js'
+import type { ReachOptions } from '../../network/reach/reach.js'
 import type { Mesh, MeshHandlers } from '../../protocol/ports/mesh.js'
 import { relayOn } from '../../protocol/ports/paths.js'
 import type { PeerStatus } from '../../protocol/ports/status.js'
@@ -24,6 +26,25 @@ export const clientHandlers: MeshHandlers = {
   hello: () => ({ accepted: false, reason: 'this is only a request for the status of a run', later: false }),
 }
 
+/** The network of such a peer. It listens nowhere, and dials these addresses, also through relays and WebSockets. */
+export function createClientMesh(
+  own: Pick<MeshOptions, 'privateKey' | 'admissionPolicy' | 'psk'>,
+  addresses: readonly string[],
+  ways?: Pick<ReachOptions, 'webRtc'>,
+): Promise<Mesh> {
+  const relays = [...new Set(addresses.flatMap(relayOn))]
+  return createMesh({
+    ...own,
+    listen: [],
+    reach: { relays, relayBytesPerSecond: null, upnp: false, internet: internetFor(addresses), ...ways },
+    mdns: false,
+    handlers: clientHandlers,
+    links: [],
+    cluster: '',
+    log: () => {},
+  })
+}
+
 /** Where to ask, and what else a ticket contains. */
 export interface StatusQuery {
   readonly addresses: readonly string[]
@@ -42,24 +63,7 @@ export interface StatusQuery {
 export async function queryStatus({ addresses, run, invitation, psk }: StatusQuery): Promise<PeerStatus> {
   const privateKey = await generateIdentity()
   const policy = await Membership.ofGuest(privateKey, { run, invitation }, { isVisitor: true })
-  const mesh = await createMesh({
-    privateKey,
-    admissionPolicy: policy,
-    listen: [],
-    psk,
-    // Allows relays and WebSockets too.
-    reach: {
-      relays: [...new Set(addresses.flatMap(relayOn))],
-      relayBytesPerSecond: null,
-      upnp: false,
-      internet: internetFor(addresses),
-    },
-    mdns: false,
-    handlers: clientHandlers,
-    links: [],
-    cluster: '',
-    log: () => {},
-  })
+  const mesh = await createClientMesh({ privateKey, admissionPolicy: policy, psk }, addresses)
   const failures: string[] = []
   try {
     for (const address of addresses) {

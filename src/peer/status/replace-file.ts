@@ -22,7 +22,8 @@ export function replaceFile(path: string, text: string): void {
 export class ReplacedFile {
   /** The newest text, until it is in the file. */
   #pending: string | null = null
-  #writing = Promise.resolve()
+  /** Resolves once the newest text is in the file. */
+  written = Promise.resolve()
 
   constructor(private readonly path: string) {}
 
@@ -36,12 +37,7 @@ export class ReplacedFile {
   soon(text: string): void {
     const isIdle = this.#pending === null
     this.#pending = text
-    if (isIdle) this.#writing = this.#write()
-  }
-
-  /** Resolves once the newest text is in the file. */
-  get written(): Promise<void> {
-    return this.#writing
+    if (isIdle) this.written = this.#write()
   }
 
   async #write(): Promise<void> {

@@ -7,7 +7,7 @@ import { isRunning, pidScope } from '../../base/node/process-identity.js'
 import { type Writer, writerOf } from '../../base/node/temporary-names.js'
 import { isWrittenHere, writeAside } from '../../base/node/write-aside.js'
 import { checkFence } from './fence.js'
-import { errorCode, storeError } from './store-error.js'
+import { errorCode, failedTo, storeError } from './store-error.js'
 
 /** Maximum bytes per write. The system's limit is 2 GiB; smaller pieces let other writes in between. */
 const pieceBytes = 16 * 2 ** 20
@@ -36,14 +36,12 @@ export async function writeFileAtomically(path: string, pieces: Pieces, mode = p
  */
 export async function createFileOnce(path: string, bytes: Uint8Array): Promise<boolean> {
   let created = true
-  await writeDurably(path, [bytes], privateFile, async (temporary) => {
-    try {
-      await link(temporary, path)
-    } catch (error) {
+  await writeDurably(path, [bytes], privateFile, (temporary) =>
+    link(temporary, path).catch((error) => {
       if (errorCode(error) !== 'EEXIST') throw error
       created = false
-    }
-  })
+    }),
+  )
   return created
 }
 
@@ -64,9 +62,7 @@ const writeDurably = (
     await checkFence(path)
     await (place?.(temporary) ?? publish())
     await syncFolder(dirname(path))
-  }).catch((error) => {
-    throw storeError('write', path, error)
-  })
+  }).catch(failedTo('write', path))
 
 /** Leaves holes for large pieces of zeros, such as an outer optimizer's empty buffer, which then take no room. */
 async function writeSparse(handle: FileHandle, pieces: Pieces): Promise<void> {
@@ -104,12 +100,8 @@ export async function writeAll(handle: FileHandle, bytes: Uint8Array, position?:
 async function syncFolder(folder: string): Promise<void> {
   // Windows has no folder handles to fsync; its file system journals renames.
   if (process.platform === 'win32') return
-  const handle = await open(folder, 'r')
-  try {
-    await handle.sync()
-  } finally {
-    await handle.close()
-  }
+  await using handle = await open(folder, 'r')
+  await handle.sync()
 }
 
 /**

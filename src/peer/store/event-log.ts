@@ -3,7 +3,7 @@ import { type FileHandle, open } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { privateFile } from '../../base/node/owner-only.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
-import { type StoreError, storeError } from './store-error.js'
+import { failedTo, type StoreError, storeError } from './store-error.js'
 import { ensureFolder } from './versioned-files.js'
 
 /** Lines to buffer at most while the disk is slow; more are dropped, so the log cannot exhaust memory. */
@@ -11,7 +11,7 @@ const maxPendingLines = 10_000
 const newline = 0x0a
 
 export class EventLog {
-  private pending: Uint8Array[] = []
+  private readonly pending: Uint8Array[] = []
   private writing: Promise<void> | null = null
   /** Whether a failed write may have left an incomplete line, so that the next record starts a new one. */
   private midLine = false
@@ -29,11 +29,8 @@ export class EventLog {
    */
   static async open(path: string, onFailure: (error: StoreError) => void): Promise<EventLog> {
     await ensureFolder(dirname(path))
-    try {
-      return new EventLog(path, await open(path, 'a', privateFile), onFailure)
-    } catch (error) {
-      throw storeError('open', path, error)
-    }
+    const handle = await open(path, 'a', privateFile).catch(failedTo('open', path))
+    return new EventLog(path, handle, onFailure)
   }
 
   /** Queues a record. Never throws or waits. */
@@ -65,9 +62,7 @@ export class EventLog {
 
   private async drain(): Promise<void> {
     while (this.pending.length > 0) {
-      const lines = this.pending
-      this.pending = []
-      for (const line of lines) await this.append(line)
+      for (const line of this.pending.splice(0)) await this.append(line)
     }
     this.writing = null
   }

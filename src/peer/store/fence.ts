@@ -3,7 +3,7 @@
 
 import { rm } from 'node:fs/promises'
 import { resolve, sep } from 'node:path'
-import { storeError } from './store-error.js'
+import { failedTo } from './store-error.js'
 
 const fences = new Set<{ readonly prefix: string; readonly verify: () => Promise<void> }>()
 
@@ -25,9 +25,5 @@ export async function checkFence(path: string): Promise<void> {
 /** Removes a file or a whole folder, if it exists. @throws StoreError */
 export async function removeFenced(path: string): Promise<void> {
   await checkFence(path)
-  try {
-    await rm(path, { force: true, recursive: true })
-  } catch (error) {
-    throw storeError('remove', path, error)
-  }
+  await rm(path, { force: true, recursive: true }).catch(failedTo('remove', path))
 }

@@ -8,7 +8,7 @@ import { isRunning, isSameProcess, pidScope, processIdentity } from '../../base/
 import { quoted } from '../../base/node/shell.js'
 import { createFileOnce } from './atomic.js'
 import { fenceFolder } from './fence.js'
-import { errorCode, StoreError, storeError } from './store-error.js'
+import { errorCode, failedTo, StoreError, storeError } from './store-error.js'
 import { ensureFolder } from './versioned-files.js'
 
 /** How long another process may take to remove a stale lock before this one looks again: a few writes. */
@@ -211,12 +211,8 @@ function holderOf({ text, renewedMs }: LockFile): LockHolder | null {
 async function readLock(lockPath: string): Promise<LockFile | null> {
   try {
     // NFS refreshes the time of a file when it is opened, while `stat` of a path may answer from a cache.
-    const file = await open(lockPath)
-    try {
-      return { text: await file.readFile('utf8'), renewedMs: (await file.stat()).mtimeMs }
-    } finally {
-      await file.close()
-    }
+    await using file = await open(lockPath)
+    return { text: await file.readFile('utf8'), renewedMs: (await file.stat()).mtimeMs }
   } catch (error) {
     if (errorCode(error) === 'ENOENT' || errorCode(error) === 'ESTALE') return null
     throw storeError('read', lockPath, error)
@@ -242,14 +238,7 @@ function ownerOf(text: string): Owner | null {
  */
 async function discard(lockPath: string, dead: string, own: Uint8Array): Promise<void> {
   const guard = `${lockPath}.takeover`
-  if (await createFileOnce(guard, own)) {
-    try {
-      await removeIf(lockPath, dead)
-    } finally {
-      await remove(guard)
-    }
-    return
-  }
+  if (await createFileOnce(guard, own)) return removeIf(lockPath, dead).finally(() => remove(guard))
   const found = await readLock(guard)
   if (found !== null && holderOf(found) === null) await remove(guard)
   await setTimeout(takeoverMs)
@@ -259,10 +248,4 @@ async function removeIf(lockPath: string, text: string): Promise<void> {
   if ((await readLock(lockPath))?.text === text) await remove(lockPath)
 }
 
-async function remove(lockPath: string): Promise<void> {
-  try {
-    await rm(lockPath, { force: true })
-  } catch (error) {
-    throw storeError('remove', lockPath, error)
-  }
-}
+const remove = (path: string): Promise<void> => rm(path, { force: true }).catch(failedTo('remove', path))

@@ -8,15 +8,17 @@ const frameHeaderBytes = 12
 /** The most that a disk writes atomically. */
 const sectorBytes = 512
 
+type Damage =
+  /** The file ends inside its last record, as after a crash during a write. */
+  | { readonly kind: 'torn' }
+  /** No crash explains the frame that starts at `offset`. */
+  | { readonly kind: 'corrupt'; readonly offset: number; readonly what: string }
+
 export interface Frames {
   readonly records: readonly Uint8Array[]
   /** Bytes up to the end of the last complete record. */
   readonly wholeBytes: number
-  readonly end:
-    | { readonly kind: 'clean' }
-    /** The file ends inside its last record, as after a crash during a write. */
-    | { readonly kind: 'torn' }
-    | { readonly kind: 'corrupt'; readonly offset: number; readonly what: string }
+  readonly end: { readonly kind: 'clean' } | Damage
 }
 
 /** The frame of one record: its header, and the record itself. */
@@ -47,38 +49,30 @@ export function readFrames(bytes: Uint8Array): Frames {
   if (start.length < magic.length) return { records, wholeBytes: 0, end: { kind: 'torn' } }
   while (offset < bytes.length) {
     const next = readFrame(bytes, offset)
-    if (next.kind === 'corrupt') {
-      return { records, wholeBytes: offset, end: { kind: 'corrupt', offset, what: next.what } }
-    }
-    if (next.kind === 'torn') return { records, wholeBytes: offset, end: { kind: 'torn' } }
-    records.push(next.record)
-    offset += frameHeaderBytes + next.record.length
+    if ('kind' in next) return { records, wholeBytes: offset, end: next }
+    records.push(next)
+    offset += frameHeaderBytes + next.length
   }
   return { records, wholeBytes: offset, end: { kind: 'clean' } }
 }
 
-type Frame =
-  | { readonly kind: 'whole'; readonly record: Uint8Array }
-  | { readonly kind: 'torn' }
-  | { readonly kind: 'corrupt'; readonly what: string }
-
-/** Reads the frame at `offset`, which must be before the end. */
-function readFrame(bytes: Uint8Array, offset: number): Frame {
+/** Reads the record of the frame at `offset`, which must be before the end. */
+function readFrame(bytes: Uint8Array, offset: number): Uint8Array | Damage {
   const rest = bytes.subarray(offset)
   if (rest.length < frameHeaderBytes) return { kind: 'torn' }
   const view = new DataView(rest.buffer, rest.byteOffset, rest.byteLength)
   if (view.getUint32(8, true) !== crc32(rest.subarray(0, 8))) {
     // A file that was extended before its data reached the disk ends in zeros.
     if (isZero(rest)) return { kind: 'torn' }
-    return { kind: 'corrupt', what: 'the checksum of a record header is wrong' }
+    return { kind: 'corrupt', offset, what: 'the checksum of a record header is wrong' }
   }
   const end = frameHeaderBytes + view.getUint32(0, true)
   if (rest.length < end) return { kind: 'torn' }
   const record = rest.subarray(frameHeaderBytes, end)
-  if (view.getUint32(4, true) === crc32(record)) return { kind: 'whole', record }
+  if (view.getUint32(4, true) === crc32(record)) return record
   // The last record may have been extended before all its data was written; any earlier one was durable.
   if (rest.length === end && hasUnwrittenSector(record, offset + frameHeaderBytes)) return { kind: 'torn' }
-  return { kind: 'corrupt', what: 'the checksum of a record is wrong' }
+  return { kind: 'corrupt', offset, what: 'the checksum of a record is wrong' }
 }
 
 /** Whether a record that starts at `offset` in the file is all zeros within one of the disk's sectors. */

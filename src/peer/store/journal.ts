@@ -5,7 +5,7 @@ import { dirname } from 'node:path'
 import { sweepTemporary, writeAll, writeFileAtomically } from './atomic.js'
 import { checkFence } from './fence.js'
 import { frame, journalOf, readFrames } from './journal-format.js'
-import { errorCode, StoreError, storeError } from './store-error.js'
+import { failedTo, ifMissing, StoreError, storeError } from './store-error.js'
 import { ensureFolder } from './versioned-files.js'
 
 /** Bytes dropped from the end of a journal: a write interrupted by a crash, and so never acknowledged. */
@@ -53,15 +53,13 @@ export class Journal {
   static async open(path: string): Promise<OpenedJournal> {
     await ensureFolder(dirname(path))
     await sweepTemporary(dirname(path))
-    const bytes = await readOrCreate(path)
-    const { records, wholeBytes, end } = readFrames(bytes)
+    const bytes = await readFile(path).catch(ifMissing(path, null))
+    const { records, wholeBytes, end } = readFrames(bytes ?? new Uint8Array())
     if (end.kind === 'corrupt') throw journalDamaged(path, end.offset, end.what)
-    if (end.kind === 'clean') {
-      return { journal: new Journal(path, await openForWriting(path), wholeBytes), records, torn: null }
-    }
     if (wholeBytes === 0) await writeFileAtomically(path, journalOf([]))
     const handle = await openForWriting(path)
     const journal = new Journal(path, handle, wholeBytes || (await handle.stat()).size)
+    if (bytes === null || end.kind === 'clean') return { journal, records, torn: null }
     await journal.cutBack()
     return { journal, records, torn: { offset: wholeBytes, bytes: bytes.length - wholeBytes } }
   }
@@ -161,24 +159,7 @@ export class Journal {
   }
 }
 
-async function readOrCreate(path: string): Promise<Uint8Array> {
-  try {
-    return await readFile(path)
-  } catch (error) {
-    if (errorCode(error) !== 'ENOENT') throw storeError('read', path, error)
-  }
-  const empty = journalOf([])
-  await writeFileAtomically(path, empty)
-  return Buffer.concat(empty)
-}
-
-async function openForWriting(path: string): Promise<FileHandle> {
-  try {
-    return await open(path, 'r+')
-  } catch (error) {
-    throw storeError('open', path, error)
-  }
-}
+const openForWriting = (path: string): Promise<FileHandle> => open(path, 'r+').catch(failedTo('open', path))
 
 /** The error for a journal that is damaged at a given byte. */
 export function journalDamaged(path: string, offset: number, what: string): StoreError {

@@ -10,7 +10,7 @@ import { retryIfLocked } from '../../base/node/retry-if-locked.js'
 import { moveFile, temporaryPath } from '../../base/node/write-aside.js'
 import { UserError } from '../../base/user-error.js'
 import { sweepTemporary, usualMode, writeFileAtomically } from './atomic.js'
-import { storeError } from './store-error.js'
+import { failedTo } from './store-error.js'
 import { namesIn } from './versioned-files.js'
 
 export interface Output {
@@ -89,9 +89,7 @@ export async function writeOutput<Result>(
   const draft = temporaryPath(listPath(output))
   const isNew = !existsSync(folder)
   if (!isNew) await sweepTemporary(folder, basename(listPath(output)))
-  await mkdir(draft, { recursive: true }).catch((error) =>
-    Promise.reject(storeError('write to', folder, error)),
-  )
+  await mkdir(draft, { recursive: true }).catch(failedTo('write to', folder))
   try {
     // A new folder shows what the umask allows.
     const mode = (await stat(draft)).mode & usualMode

@@ -7,7 +7,7 @@ import { ContentHasher } from '../../base/node/content-name.js'
 import { moveFile } from '../../base/node/write-aside.js'
 import { sweepTemporary, writeFileAtomically } from './atomic.js'
 import { removeFenced } from './fence.js'
-import { errorCode, storeError } from './store-error.js'
+import { failedTo, ifMissing } from './store-error.js'
 import { ensureFolder } from './versioned-files.js'
 
 const hashName = /^[0-9a-f]{64}$/
@@ -38,7 +38,7 @@ export class PayloadStore {
   put(hash: Hash, bytes: Uint8Array): Promise<void> {
     return this.inTurn(hash, async () => {
       const path = this.pathOf(hash)
-      if (!(await exists(path))) await writeFileAtomically(path, [bytes])
+      await access(path).catch(() => writeFileAtomically(path, [bytes]))
     })
   }
 
@@ -49,7 +49,7 @@ export class PayloadStore {
    * @throws StoreError if the file cannot be read
    */
   async get(hash: Hash): Promise<Uint8Array | null> {
-    const file = await readHashed(this.pathOf(hash))
+    const file = await readIfStored(this.pathOf(hash))
     if (file === null || file.hash === hash) return file?.bytes ?? null
     return this.inTurn(hash, () => this.quarantine(hash))
   }
@@ -57,13 +57,9 @@ export class PayloadStore {
   /** Checks again first, because the payload may have been stored anew meanwhile. */
   private async quarantine(hash: Hash): Promise<Uint8Array | null> {
     const path = this.pathOf(hash)
-    const file = await readHashed(path)
+    const file = await readIfStored(path)
     if (file === null || file.hash === hash) return file?.bytes ?? null
-    try {
-      await moveFile(path, damagedPath(path))
-    } catch (error) {
-      throw storeError('set aside', path, error)
-    }
+    await moveFile(path, damagedPath(path)).catch(failedTo('set aside', path))
     this.warn(
       `The payload ${path} is damaged: its content has the hash ${file.hash}. The file was renamed to end in .damaged, and the payload will be fetched again when needed. Check the disk.`,
     )
@@ -85,11 +81,8 @@ export class PayloadStore {
 
   /** Lists the stored payloads, in no particular order. @throws StoreError */
   async list(): Promise<Hash[]> {
-    try {
-      return (await readdir(this.folder)).filter((name): name is Hash => hashName.test(name))
-    } catch (error) {
-      throw storeError('read', this.folder, error)
-    }
+    const names = await readdir(this.folder).catch(failedTo('read', this.folder))
+    return names.filter((name): name is Hash => hashName.test(name))
   }
 
   /** Runs `work` once earlier operations on the same payload have finished, whether they succeeded or not. */
@@ -111,35 +104,17 @@ export class PayloadStore {
 
 const damagedPath = (path: string): string => `${path}.damaged`
 
-async function exists(path: string): Promise<boolean> {
-  try {
-    await access(path)
-    return true
-  } catch {
-    return false
-  }
-}
+const readIfStored = (path: string) => readHashed(path).catch(ifMissing(path, null))
 
-async function readHashed(
-  path: string,
-): Promise<{ readonly bytes: Uint8Array; readonly hash: string } | null> {
-  try {
-    const handle = await open(path, 'r')
-    try {
-      const bytes = new Uint8Array((await handle.stat()).size)
-      const hasher = new ContentHasher(bytes.length)
-      for (let done = 0; done < bytes.length;) {
-        const { bytesRead } = await handle.read(bytes, done, Math.min(pieceBytes, bytes.length - done), done)
-        if (bytesRead === 0) throw new Error(`it ends at byte ${done}`)
-        hasher.update(bytes.subarray(done, done + bytesRead))
-        done += bytesRead
-      }
-      return { bytes, hash: hasher.name() }
-    } finally {
-      await handle.close()
-    }
-  } catch (error) {
-    if (errorCode(error) === 'ENOENT') return null
-    throw storeError('read', path, error)
+async function readHashed(path: string): Promise<{ readonly bytes: Uint8Array; readonly hash: string }> {
+  await using handle = await open(path, 'r')
+  const bytes = new Uint8Array((await handle.stat()).size)
+  const hasher = new ContentHasher(bytes.length)
+  for (let done = 0; done < bytes.length;) {
+    const { bytesRead } = await handle.read(bytes, done, Math.min(pieceBytes, bytes.length - done), done)
+    if (bytesRead === 0) throw new Error(`it ends at byte ${done}`)
+    hasher.update(bytes.subarray(done, done + bytesRead))
+    done += bytesRead
   }
+  return { bytes, hash: hasher.name() }
 }

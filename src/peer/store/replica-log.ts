@@ -165,26 +165,14 @@ function replay(path: string, records: readonly Uint8Array[], codec: EntryCodec)
   const contents = new Contents()
   for (const [number, record] of records.entries()) {
     try {
-      for (const piece of piecesOf(record)) take(contents, piece, codec)
+      for (const piece of piecesOf(record)) {
+        if (piece.kind === 'hard') contents.hard = piece.hard
+        else if (piece.kind === 'base') contents.beginAfter(piece.base)
+        else contents.put([{ entry: codec.decode(piece.bytes), bytes: piece.bytes }])
+      }
     } catch (error) {
       throw journalDamaged(path, frameOffset(records, number), (error as Error).message)
     }
   }
   return contents
-}
-
-function take(contents: Contents, piece: Piece, codec: EntryCodec): void {
-  switch (piece.kind) {
-    case 'hard':
-      contents.hard = piece.hard
-      break
-    case 'entry':
-      contents.put([{ entry: codec.decode(piece.bytes), bytes: piece.bytes }])
-      break
-    case 'base':
-      contents.beginAfter(piece.base)
-      break
-    default:
-      piece satisfies never
-  }
 }

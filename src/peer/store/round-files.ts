@@ -4,14 +4,13 @@
 // file is several times the size of the model. The newest file stays until a newer one is durable. So does a
 // round that was refused or expired, because the newest one built on what its coding had lost.
 
-import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { AssignmentId } from '../../base/ids.js'
 import type { Verdict } from '../../protocol/core/ledger/entries.js'
 import { isSuperseded, type SavedRound } from '../../protocol/inner/worker-record.js'
 import { writeFileAtomically } from './atomic.js'
 import { removeFenced } from './fence.js'
-import { errorCode, storeError } from './store-error.js'
+import { namesIn } from './versioned-files.js'
 
 export type Outcome = Verdict['kind']
 
@@ -81,13 +80,3 @@ function filesAmong(folder: string, names: readonly string[]): RoundFile[] {
 
 /** The path of a round's files without their extensions. */
 const stemOf = (path: string): string => path.replace(/\.[^/\\]*$/, '')
-
-/** Lists a folder; empty if there is no such folder. */
-async function namesIn(folder: string): Promise<string[]> {
-  try {
-    return await readdir(folder)
-  } catch (error) {
-    if (errorCode(error) === 'ENOENT') return []
-    throw storeError('read', folder, error)
-  }
-}

@@ -63,7 +63,13 @@ export async function* piecesOf(
  * @throws StoreError that says what is wrong with it
  */
 export const readSafetensors = (path: string, withTensors = true): Promise<TensorFile> =>
-  reading(path, (handle) => readFrom(handle, withTensors))
+  reading(path, async (handle) => {
+    const { metadata, spans, dataStart } = await headerOf(handle)
+    const tensors = await Array.fromAsync(withTensors ? spans : [], async (span) =>
+      tensorOf(span, await readBetween(handle, dataStart + span.begin, dataStart + span.end)),
+    )
+    return { metadata, tensors: byName(tensors) }
+  })
 
 /** Checks the header of a file of floats. Values are read when they are needed. @throws like `readSafetensors` */
 export async function openSafetensors(path: string): Promise<readonly LazyTensor[]> {
@@ -110,12 +116,8 @@ export const readRange = (path: string, position: number, length: number): Promi
 
 async function reading<Result>(path: string, read: (handle: FileHandle) => Promise<Result>): Promise<Result> {
   try {
-    const handle = await open(path, 'r')
-    try {
-      return await read(handle)
-    } finally {
-      await handle.close()
-    }
+    await using handle = await open(path, 'r')
+    return await read(handle)
   } catch (error) {
     if (!(error instanceof SafetensorsError)) throw storeError('read', path, error)
     throw new StoreError(
@@ -138,14 +140,6 @@ async function headerIn(size: number, read: BulkContent['read']): Promise<Placed
   const start = await read(0, Math.min(8, size))
   const dataStart = start.length + headerLength(start, size)
   return { ...parseHeader(await read(start.length, dataStart), size - dataStart), dataStart }
-}
-
-async function readFrom(handle: FileHandle, withTensors: boolean): Promise<TensorFile> {
-  const { metadata, spans, dataStart } = await headerOf(handle)
-  const tensors: Tensor[] = []
-  for (const span of withTensors ? spans : [])
-    tensors.push(tensorOf(span, await readBetween(handle, dataStart + span.begin, dataStart + span.end)))
-  return { metadata, tensors: byName(tensors) }
 }
 
 /** @throws like `readAll` */

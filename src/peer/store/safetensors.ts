@@ -159,17 +159,15 @@ export const byName = (tensors: readonly Tensor[]): Map<string, Tensor> =>
  * @param bytes the tensor's bytes, aligned to its element size; the result is a view of them where possible
  */
 export function tensorOf({ name, dtype, shape }: Span, bytes: Uint8Array): Tensor {
+  const { buffer, byteOffset } = bytes
+  const length = elements(shape)
   switch (dtype) {
     case 'F32':
-      return { name, shape, data: new Float32Array(bytes.buffer, bytes.byteOffset, elements(shape)) }
+      return { name, shape, data: new Float32Array(buffer, byteOffset, length) }
     case 'F16':
-      return {
-        name,
-        shape,
-        data: widenHalf(new Uint16Array(bytes.buffer, bytes.byteOffset, elements(shape))),
-      }
+      return { name, shape, data: widenHalf(new Uint16Array(buffer, byteOffset, length)) }
     case 'BF16':
-      return { name, shape, data: bf16.decode(bytes, elements(shape)) }
+      return { name, shape, data: bf16.decode(bytes, length) }
     case 'U8':
     case 'BOOL':
       return { name, shape, data: bytes }

@@ -11,7 +11,7 @@ import {
   type VectorsInFile,
   writeSafetensors,
 } from './safetensors-file.js'
-import { StoreError, storeError } from './store-error.js'
+import { failedTo, StoreError } from './store-error.js'
 
 const sealKey = 'sha256'
 /** Bytes hashed without a pause: about a millisecond, so the thread keeps answering the network. */
@@ -38,9 +38,7 @@ export async function readSealed(path: string): Promise<TensorFile> {
 export async function openSealed(path: string): Promise<VectorsInFile> {
   const file = await openVectors(path)
   const tensors = [...file.tensors.values()].map((tensor) => ({ ...tensor, data: contentOf(tensor.data) }))
-  await checkSeal(path, tensors, file.metadata).catch((error) => {
-    throw error instanceof StoreError ? error : storeError('read', path, error)
-  })
+  await checkSeal(path, tensors, file.metadata).catch(failedTo('read', path))
   return file
 }
 

@@ -115,11 +115,7 @@ export const fetchedSnapshot = async (fetched: Fetched): Promise<SnapshotOf<Vect
     ? decodeSnapshot(fetched, 'views')
     : snapshotFrom(await fetchedVectors(fetched))
 
-function tensorsOf<Data extends Float32Array | Content>({
-  outer,
-}: {
-  readonly outer: { readonly theta: Data; readonly slots: Readonly<Record<string, Data>> }
-}) {
+function tensorsOf<Data extends Float32Array | Content>({ outer }: SnapshotOf<Data>) {
   const vector = (name: string, data: Data) => ({
     name,
     shape: [bytesIn(data) / Float32Array.BYTES_PER_ELEMENT],

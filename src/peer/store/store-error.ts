@@ -55,6 +55,19 @@ export function storeError(doing: string, path: string, cause: unknown): StoreEr
   return new StoreError(path, `cannot ${doing} ${path}: ${why}${label}`, remedy, { cause })
 }
 
+/** For the `catch` of a file operation: throws its error as `storeError` wraps it. */
+export const failedTo = (doing: string, path: string) => (cause: unknown) => {
+  throw storeError(doing, path, cause)
+}
+
+/** For the `catch` of a read: gives `fallback` if the path does not exist, and is like `failedTo` otherwise. */
+export function ifMissing<const Fallback>(path: string, fallback: Fallback) {
+  return (cause: unknown): Fallback => {
+    if (errorCode(cause) === 'ENOENT') return fallback
+    throw storeError('read', path, cause)
+  }
+}
+
 /**
  * Like `storeError`, for a system error that nothing has explained yet. Null if the user could not fix it: a
  * missing file, for one, may well be the program's own fault.

@@ -4,7 +4,7 @@ import { mkdir, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { privateFolder } from '../../base/node/owner-only.js'
 import { removeFenced } from './fence.js'
-import { errorCode, storeError } from './store-error.js'
+import { failedTo, ifMissing } from './store-error.js'
 
 const versionName = /^version-(\d{6,})\.safetensors$/
 
@@ -30,14 +30,7 @@ export function versionsAmong(folder: string, names: readonly string[]): Version
 }
 
 /** The names in a folder; empty if it does not exist. @throws StoreError */
-export async function namesIn(folder: string): Promise<string[]> {
-  try {
-    return await readdir(folder)
-  } catch (error) {
-    if (errorCode(error) === 'ENOENT') return []
-    throw storeError('read', folder, error)
-  }
-}
+export const namesIn = (folder: string): Promise<string[]> => readdir(folder).catch(ifMissing(folder, []))
 
 /**
  * Removes the files of all versions but the chosen ones.
@@ -56,9 +49,5 @@ export async function keepVersions(
 
 /** Creates a folder and any missing parents, for their owner alone. @throws StoreError */
 export async function ensureFolder(folder: string): Promise<void> {
-  try {
-    await mkdir(folder, { recursive: true, mode: privateFolder })
-  } catch (error) {
-    throw storeError('create', folder, error)
-  }
+  await mkdir(folder, { recursive: true, mode: privateFolder }).catch(failedTo('create', folder))
 }

@@ -8,10 +8,11 @@ import { join } from 'node:path'
 import { copyOf } from '../../../src/base/vectors.js'
 import { Checkpointer } from '../../../src/peer/checkpoints/checkpointer.js'
 import {
+  apartPath,
   loadCheckpoint,
   pruneCheckpoints,
-  saveApart,
   saveCheckpoint,
+  saveCheckpointAt,
 } from '../../../src/peer/checkpoints/checkpoints.js'
 import { chooseCheckpoint } from '../../../src/peer/checkpoints/chosen-checkpoint.js'
 import { writeSafetensors } from '../../../src/peer/store/safetensors-file.js'
@@ -155,7 +156,11 @@ describe('The checkpoint of the best version', () => {
 
   describe('beside a newer checkpoint that was trained without a leader', () => {
     async function chosen(choice?: 'last') {
-      await saveApart(folder, 'wren', thetaOf(0), layout, { ...described, version: 9, loss: null })
+      await saveCheckpointAt(apartPath(folder, 'wren'), thetaOf(0), layout, {
+        ...described,
+        version: 9,
+        loss: null,
+      })
       const { path, note } = (await chooseCheckpoint(folder, choice)) ?? assert.fail()
       assert.match(note ?? '', /without a leader and has not been validated/)
       assert.match(note ?? '', /apart-wren/)

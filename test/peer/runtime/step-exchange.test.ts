@@ -127,6 +127,22 @@ describe('The exchange of a shared step', () => {
       assert.deepEqual(exchanges[0].end().corrupt, [1])
     })
 
+  // With one row of 64 bytes from a license, an honest gradient was 15 times as long as the usual one.
+  for (const [factors, named] of [
+    [[20, 1, 21], undefined],
+    [[20, 21], [1]],
+  ] as const)
+    it(`names ${named ? 'the' : 'no'} sender of gradients that are ${factors.join(', ')} times as long`, async () => {
+      const { step, gradientOf, meanOf, exchanges } = teamOf(3)
+      for (const [at, factor] of factors.entries()) {
+        const scaled = (member: number, by: number) => gradientOf(member).map((value) => by * value)
+        const drift = 1 + at / 1_000
+        const { gradients } = await step([0, 1, 2], [scaled(0, drift), scaled(1, factor), scaled(2, drift)])
+        for (const one of gradients) assertClose(one, meanOf(factor === 1 ? [0, 1, 2] : [0, 2]))
+      }
+      assert.deepEqual(exchanges[0].end().corrupt, named)
+    })
+
   it('ignores peers outside the team, and pieces that do not fit', async () => {
     const { step, meanOf, team } = teamOf(2)
     await step()

@@ -59,9 +59,7 @@ export function cachedBlocks(
     const key = `${dataset} ${shard} ${cursor.block} ${cursor.places}`
     const name = `${shard}-${cursor.block}-${contentName(new TextEncoder().encode(key)).slice(0, 16)}`
     const get = () => given ?? read(shard, cursor)
-    const block = reading.get(name) ?? readOnce(name, get).finally(() => reading.delete(name))
-    reading.set(name, block)
-    return block
+    return reading.getOrInsertComputed(name, () => readOnce(name, get).finally(() => reading.delete(name)))
   }
 }
 

@@ -3,11 +3,10 @@
 import { setTimeout } from 'node:timers/promises'
 import type { PeerId } from '../../../base/ids.js'
 import { contentName } from '../../../base/node/content-name.js'
-import { bytesOfToken, type TokenArray } from '../../../base/tokens.js'
+import { bytesOfToken } from '../../../base/tokens.js'
 import { Outage } from '../../../data/data-error.js'
 import { readerStamp } from '../../../data/manifest.js'
 import type { FileTimes } from '../../../data/stream/local-files.js'
-import type { Tokenizer } from '../../../data/tokenizers/tokenizer.js'
 import { MemberBlocks } from '../../../protocol/inner/member-blocks.js'
 import { keptInMemory, type ReadBlock, TokenFeed } from '../../../protocol/inner/token-feed.js'
 import type { Cursor } from '../../../protocol/inner/token-stream.js'
@@ -170,32 +169,5 @@ export class DatasetStream {
 
   async close(): Promise<void> {
     await Promise.all([this.#members.close(), this.files?.close()])
-  }
-}
-
-/** The parts of a `Dataset`. Its training tokens have only a length. */
-export function streamedDataset(
-  stream: DatasetStream,
-  manifest: StreamManifest,
-  heldOut: TokenArray,
-  tokenizer: Tokenizer,
-  source: string,
-) {
-  const { trainTokens: length, vocabulary, learned, packing } = manifest
-  const train = { path: '', begin: 0, length, isWide: formatOf(manifest).isWide }
-  return {
-    tokens: {
-      train,
-      heldOut,
-      vocabulary,
-      ...(learned && { masksPrompts: true }),
-      ...(packing && { packing }),
-      stream: stream.feed,
-      sources: manifest.stream.sources,
-    },
-    tokenizer,
-    manifest,
-    source,
-    stream,
   }
 }

@@ -27,7 +27,7 @@ import { bytesUnder } from '../../../protocol/vectors/vector.js'
 import { writeFileAtomically } from '../../store/atomic.js'
 import { type RunPaths, runPaths } from '../../store/run-paths.js'
 import { bytesNamed, type CorpusFetch, fetchFromMembers, onSharedMemory } from '../fetched-corpus.js'
-import { DatasetStream, formatOf, type StreamManifest, streamedDataset } from './dataset-stream.js'
+import { DatasetStream, formatOf, type StreamManifest } from './dataset-stream.js'
 import { ReaderThreads } from './reader-threads.js'
 
 export type StreamPaths = Pick<RunPaths, 'fileList' | 'fileTimes' | 'validationSet'>
@@ -215,7 +215,18 @@ export async function knownStream(
     : null
   const stream = new DatasetStream(source, manifest, fileList)
   const tokenizer = await openRunTokenizer(data)
-  return streamedDataset(stream, manifest, heldOut, tokenizer, corpus ?? "the run's dataset")
+  const { trainTokens: length, vocabulary, learned, packing } = manifest
+  const tokens = {
+    // The training tokens have only a length.
+    train: { path: '', begin: 0, length, isWide: format.isWide },
+    heldOut,
+    vocabulary,
+    ...(learned && { masksPrompts: true }),
+    ...(packing && { packing }),
+    stream: stream.feed,
+    sources: manifest.stream.sources,
+  }
+  return { tokens, tokenizer, manifest, source: corpus ?? "the run's dataset", stream }
 }
 
 function otherDataset(corpus: string, { sources }: FileList): UserError {

@@ -36,16 +36,12 @@ export class ReaderThreads {
 
   readonly read: ReadBlock = (shard, cursor) => {
     if (this.#isClosed) return Promise.reject(new Error('the dataset is closed'))
-    if (!this.#threadOfShard.has(shard)) {
+    const index = this.#threadOfShard.getOrInsertComputed(shard, () => {
       const idle = this.#threads.findIndex(({ isIdle }) => isIdle)
       const isFull = this.#threads.length === maxThreads
-      this.#threadOfShard.set(shard, idle >= 0 ? idle : isFull ? shard % maxThreads : this.#threads.length)
-    }
-    const block = this.#thread(this.#threadOfShard.get(shard)!).call('read', [
-      shard,
-      cursor,
-      this.#wasAwaited,
-    ])
+      return idle >= 0 ? idle : isFull ? shard % maxThreads : this.#threads.length
+    })
+    const block = this.#thread(index).call('read', [shard, cursor, this.#wasAwaited])
     return block.finally(() => {
       this.#wasAwaited = this.isAwaited()
     })

@@ -177,16 +177,14 @@ export class ApartWork {
     )
     if (attempt.aborted) return
     const manifest: Manifest = {
-      ...{
-        assignment,
-        base,
-        steps: 0,
-        codec: 'fp32',
-        norm,
-        speed: effect.speed,
-        loss: losses[choice],
-        ...chunkLayout,
-      },
+      assignment,
+      base,
+      steps: 0,
+      codec: 'fp32',
+      norm,
+      speed: effect.speed,
+      loss: losses[choice],
+      ...chunkLayout,
       apart: { ...effect.apart, measured },
     }
     this.#pendingMerge = { manifest, payload }

@@ -13,7 +13,7 @@ import { peerConnections } from '../stand-ins/webrtc.js'
 import { setShare } from '../stand-ins/workers.js'
 import { bytesToLoad, type FoundRun, findRun, modelIn } from './find-run.js'
 import { isKept } from './tab-base.js'
-import { TabPeer } from './tab-peer.js'
+import { prepareTab, TabPeer } from './tab-peer.js'
 
 /** Download size of ONNX Runtime, which is twice as large with GPU support. */
 const engineBytes = 'gpu' in navigator ? 7.2e6 : 3.8e6
@@ -69,7 +69,7 @@ async function find(ticket: string, identity: Uint8Array): Promise<void> {
 
 async function train(run: FoundRun, name: string): Promise<void> {
   reporter = reporterOf(name)
-  peer = await TabPeer.open(run, name, reporter)
+  peer = new TabPeer(await prepareTab(run, name, reporter))
   const ending = peer.train(tell)
   peer.pause(isPaused)
   const { outcome, reason } = await ending

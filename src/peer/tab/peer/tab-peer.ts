@@ -4,8 +4,7 @@
 import type { PeerId } from '../../../base/ids.js'
 import { sha256 } from '../../../base/node/sha256.js'
 import { wholeOf } from '../../../base/vectors.js'
-import type { Tokenizer } from '../../../data/tokenizers/tokenizer.js'
-import type { Trainer, TrainerSetup } from '../../../protocol/ports/trainer.js'
+import type { TrainerSetup } from '../../../protocol/ports/trainer.js'
 import { originsOf, runIdOf } from '../../../protocol/swarmfile/genesis.js'
 import { openTrainer } from '../../../training/engine/threads/thread-trainer.js'
 import type { PeerOptions } from '../../options/peer-options.js'
@@ -22,14 +21,13 @@ import {
   defaultCluster,
   ownAddresses,
   peerSetup,
-  type RunFigures,
   runFigures,
   trainerSetup,
   withoutTrainingApart,
   withReplaySetup,
 } from '../../setup.js'
 import { reachesLeader } from '../../status/missing-voters.js'
-import { PeerRefresh } from '../../status/peer-refresh.js'
+import { connectedReplicas, PeerRefresh } from '../../status/peer-refresh.js'
 import { pulseReport } from '../../status/status.js'
 import type { StorableSnapshot } from '../../store/snapshot.js'
 import type { TabEvent } from '../messages.js'
@@ -37,7 +35,7 @@ import type { FoundRun } from './find-run.js'
 import { LatestModel, tokenizerOf } from './latest-model.js'
 import { StoredInnerState } from './stored-inner-state.js'
 import { fetchedBase, keptBase } from './tab-base.js'
-import { type TabText, textFor } from './tab-text.js'
+import { textFor } from './tab-text.js'
 import { Thetas } from './thetas.js'
 
 const pulseMs = 1_000
@@ -47,6 +45,48 @@ const askEvery = 5
 const done = async (): Promise<void> => {}
 const nothing = async (): Promise<null> => null
 
+/** Downloads the text and any base, and prepares the engine. */
+export async function prepareTab(found: FoundRun, name: string, reporter: Reporter) {
+  const { mesh, membership } = found
+  // What a tab trained without a leader would be lost with the tab.
+  const genesis = withoutTrainingApart(found.genesis)
+  membership?.enter(found.genesis, () => ({ leader: null, leaderAddresses: [] }))
+  mesh.enter(runIdOf(found.genesis, sha256), defaultCluster(genesis))
+  const [text, tokenizer] = await Promise.all([textFor(found, crossOriginIsolated), tokenizerOf(found)])
+  const { tokens } = text
+  const figures = runFigures(genesis, { tokens })
+  const warn = (message: string) => reporter.warn(message)
+  const setupWith = (base?: string) => trainerSetup(genesis, { tokens }, figures, usual, base)
+  const planned = await withReplaySetup(
+    setupWith('not downloaded'),
+    genesis.run,
+    { tokenizer, manifest: genesis.data },
+    name,
+  )
+  const setup = setupWith(await baseUrl(found, planned, warn))
+  const trainer = await openTrainer({ ...setup, replay: planned.replay }, warn)
+  const parameters = figures.model.layout.size
+  const speed = await trainer.calibrate()
+  await prepareReplay(genesis, trainer, reporter)
+  const inner = await StoredInnerState.open(mesh.self)
+  const before = inner?.load(parameters) ?? null
+  if (before !== null) await trainer.restore(before)
+  const { name: engine, reason, threads } = trainer.info
+  reporter.report({ type: 'engine', engine, reason, threads, stepsPerSecond: speed })
+  return {
+    found: { ...found, genesis },
+    name,
+    reporter,
+    figures,
+    text,
+    tokenizer,
+    setup,
+    trainer,
+    inner,
+    speed,
+  }
+}
+
 export class TabPeer {
   /** The newest version that the tab has, still available after the run. */
   readonly model: LatestModel
@@ -55,18 +95,8 @@ export class TabPeer {
   readonly #peer: SwarmPeer<StorableSnapshot>
   #tell: (event: TabEvent) => void = () => {}
 
-  private constructor(
-    private readonly found: FoundRun,
-    private readonly figures: RunFigures,
-    private readonly text: TabText,
-    private readonly trainer: Trainer,
-    private readonly inner: StoredInnerState | null,
-    private readonly speed: number,
-    private readonly name: string,
-    private readonly reporter: Reporter,
-    setup: TrainerSetup,
-    tokenizer: Tokenizer | null,
-  ) {
+  constructor(private readonly prepared: Awaited<ReturnType<typeof prepareTab>>) {
+    const { found, figures, text, tokenizer, setup, trainer } = prepared
     this.#peer = this.#made()
     text.stream?.feed.useFor(
       setup.inner.batch * (text.tokens.packing?.context ?? figures.model.predictions),
@@ -83,48 +113,6 @@ export class TabPeer {
     )
   }
 
-  /** Downloads the text and any base, and prepares the engine. */
-  static async open(found: FoundRun, name: string, reporter: Reporter): Promise<TabPeer> {
-    const { mesh, membership } = found
-    // What a tab trained without a leader would be lost with the tab.
-    const genesis = withoutTrainingApart(found.genesis)
-    membership?.enter(found.genesis, () => ({ leader: null, leaderAddresses: [] }))
-    mesh.enter(runIdOf(found.genesis, sha256), defaultCluster(genesis))
-    const [text, tokenizer] = await Promise.all([textFor(found, crossOriginIsolated), tokenizerOf(found)])
-    const { tokens } = text
-    const figures = runFigures(genesis, { tokens })
-    const warn = (message: string) => reporter.warn(message)
-    const setupWith = (base?: string) => trainerSetup(genesis, { tokens }, figures, usual, base)
-    const planned = await withReplaySetup(
-      setupWith('not downloaded'),
-      genesis.run,
-      { tokenizer, manifest: genesis.data },
-      name,
-    )
-    const setup = setupWith(await baseUrl(found, planned, warn))
-    const trainer = await openTrainer({ ...setup, replay: planned.replay }, warn)
-    const parameters = figures.model.layout.size
-    const speed = await trainer.calibrate()
-    await prepareReplay(genesis, trainer, reporter)
-    const inner = await StoredInnerState.open(mesh.self)
-    const before = inner?.load(parameters) ?? null
-    if (before !== null) await trainer.restore(before)
-    const { name: engine, reason, threads } = trainer.info
-    reporter.report({ type: 'engine', engine, reason, threads, stepsPerSecond: speed })
-    return new TabPeer(
-      { ...found, genesis },
-      figures,
-      text,
-      trainer,
-      inner,
-      speed,
-      name,
-      reporter,
-      setup,
-      tokenizer,
-    )
-  }
-
   /**
    * Takes part until the run is over, or `stop` is called.
    *
@@ -132,15 +120,16 @@ export class TabPeer {
    */
   async train(tell: (event: TabEvent) => void): Promise<Ending> {
     this.#tell = tell
-    const { mesh, inbox, membership } = this.found
+    const { found, reporter, text, trainer, inner, speed } = this.prepared
+    const { mesh, inbox, membership } = found
     const { driver } = this.#peer
     if (membership !== null) membership.checks.core = driver
     mesh.serve(this.#peer.serve)
     inbox.open(this.#peer.handlers)
-    driver.dispatch({ type: 'started', speed: this.speed, holding: [] })
+    driver.dispatch({ type: 'started', speed, holding: [] })
     // Reconnects to known peers when the network or the machine comes back.
     const peerRefresh = new PeerRefresh(mesh, () => driver.state)
-    const say = () => this.reporter.report(pulseReport(driver.state, mesh.traffic()))
+    const say = () => reporter.report(pulseReport(driver.state, mesh.traffic()))
     let pulses = 0
     const pulse = setInterval(() => {
       const { leader } = driver.state
@@ -162,22 +151,20 @@ export class TabPeer {
       // The last version may have arrived in the meantime.
       say()
       peerRefresh.close()
-      await this.text.stream?.blocks.close()
-      this.inner?.close()
-      this.model.takeOver(this.trainer)
+      await text.stream?.blocks.close()
+      inner?.close()
+      this.model.takeOver(trainer)
       await mesh.close()
     }
   }
 
   get #hasRoomToWrite(): boolean {
-    const { total = 0, available = null } = this.trainer.info.memory ?? {}
+    const { total = 0, available = null } = this.prepared.trainer.info.memory ?? {}
     return available === null || total <= available
   }
 
-  /** Replicas that the tab is connected to. */
   #replicas(): readonly PeerId[] {
-    const here = new Set(this.found.mesh.peers())
-    return this.#peer.driver.state.replicas.map(({ peer }) => peer).filter((peer) => here.has(peer))
+    return connectedReplicas(this.#peer.driver.state, this.prepared.found.mesh.peers())
   }
 
   pause(paused: boolean): void {
@@ -189,10 +176,10 @@ export class TabPeer {
   }
 
   #made(): SwarmPeer<StorableSnapshot> {
-    const { found, figures, trainer, reporter } = this
+    const { found, name, reporter, figures, text, trainer, inner: stored } = this.prepared
     const { mesh, genesis } = found
     const self = { id: mesh.self, cluster: defaultCluster(genesis), addresses: ownAddresses(mesh) }
-    const options = { ...usual, name: this.name } as PeerOptions
+    const options = { ...usual, name } as PeerOptions
     const fail = (error: unknown) => reporter.warn(reasonOf(error))
     const setup = peerSetup(genesis, { stop: genesis.run.stop }, figures, options, self, null)
     return new SwarmPeer<StorableSnapshot>({
@@ -212,7 +199,7 @@ export class TabPeer {
           records: {
             save: async ({ inner }) => {
               if (inner !== null)
-                this.inner?.save({ ...inner, m: await wholeOf(inner.m), v: await wholeOf(inner.v) })
+                stored?.save({ ...inner, m: await wholeOf(inner.m), v: await wholeOf(inner.v) })
             },
             settle: async (assignment, outcome) => {
               if (outcome === 'apply') this.#tell({ is: 'applied', assignment })
@@ -223,8 +210,8 @@ export class TabPeer {
           world: realWorld,
           dispatch,
           fail,
-          feed: this.text.stream?.feed,
-          ensureShard: (shard) => this.text.ensureShard(shard, this.#replicas()),
+          feed: text.stream?.feed,
+          ensureShard: (shard) => text.ensureShard(shard, this.#replicas()),
         }),
       }),
       evaluate: (theta) => trainer.evaluate(theta, genesis.run.validation.batches),
@@ -241,7 +228,7 @@ export class TabPeer {
       report: reporter.report,
       beforeEffect: () => {},
       observer: {
-        stepped: (_, after) => this.#account.time.watch(after, this.text.stream?.feed.wait !== undefined),
+        stepped: (_, after) => this.#account.time.watch(after, text.stream?.feed.wait !== undefined),
       },
       isFatal: () => false,
       fail,

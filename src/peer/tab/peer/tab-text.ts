@@ -1,4 +1,5 @@
 // Downloads the text that a tab trains on: each shard when a round first needs it, or everything at once.
+import { setTimeout } from 'node:timers/promises'
 import { hash, type PeerId } from '../../../base/ids.js'
 import { allocateTokens, bytesOfToken, longestPiece, tokensFrom, tokensIn } from '../../../base/tokens.js'
 import { shardAt } from '../../../protocol/inner/batches.js'
@@ -64,11 +65,7 @@ const keptBlocks = 32
 function streamedText({ mesh, genesis }: Source, blockTokens: number): TabText {
   const { trainTokens: length, vocabulary, packing } = genesis.data
   const { isWide } = lengthsOf(genesis)
-  const blocks = new MemberBlocks(
-    mesh,
-    { blockTokens, isWide, packing },
-    (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
-  )
+  const blocks = new MemberBlocks(mesh, { blockTokens, isWide, packing }, setTimeout)
   const feed = new TokenFeed({
     read: keptInMemory(blocks.read, keptBlocks),
     blockTokens,

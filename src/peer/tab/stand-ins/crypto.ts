@@ -12,10 +12,8 @@ function bytesOf(data: Data): Uint8Array {
 }
 
 /** Hashes data like Node's function. Only SHA-256 is needed. */
-export const hash = (_: string, data: Data, encoding?: string): string | Uint8Array => {
-  const digest = sha256(bytesOf(data))
-  return encoding === 'hex' ? bytesToHex(digest) : digest
-}
+export const hash = (algorithm: string, data: Data, encoding?: string): string | Uint8Array =>
+  createHash(algorithm).update(data).digest(encoding)
 
 export function createHash(_: string) {
   const state = sha256.create()

@@ -20,11 +20,8 @@ export async function rest(workedMs: number): Promise<void> {
 }
 
 type Listener = (message: unknown) => void
-let listen: (listener: Listener) => void
 /** Calls may arrive while the program that answers them is still loading. */
-const listening = new Promise<Listener>((resolve) => {
-  listen = resolve
-})
+const { promise: listening, resolve: listen } = Promise.withResolvers<Listener>()
 
 export const parentPort = {
   on: (_: 'message', listener: Listener): void => listen(listener),
