@@ -10,7 +10,7 @@ import { afterRecord } from '../views/state/fold.js'
 import { progressOf } from '../views/state/progress.js'
 import { type SwarmState, unseenSwarm } from '../views/state/swarm-state.js'
 import type { CommandContext } from './context.js'
-import type { ChildMessage, TrialOrder } from './supervisor/child-channel.js'
+import type { ChildMessage, Failure, TrialOrder } from './supervisor/child-channel.js'
 import {
   type Child,
   type ChildListener,
@@ -38,15 +38,8 @@ const trialFlags = ['--initial-heap-size=256']
 export function realRuns(context: CommandContext, means: LabRunContext, moved: OnRunProgress): ExecuteRun {
   return (run, { file, folder }, stop) => {
     const monitor = new RunMonitor(run, moved)
-    const command = [
-      'up',
-      '--json',
-      file,
-      '--out',
-      folder,
-      ...hostArguments(run, means),
-      ...(means.forPeers ?? []),
-    ]
+    const further = [...hostArguments(run, means), ...(means.forPeers ?? [])]
+    const command = ['up', '--json', file, '--out', folder, ...further]
     return monitor.until(start(context, means, command, [], monitor), stop)
   }
 }
@@ -120,10 +113,7 @@ class TrialProcess {
 class RunMonitor implements ChildListener {
   #state: SwarmState = unseenSwarm()
   #failure: UserError | null = null
-  #settle: (error: UserError | null) => void = () => {}
-  readonly #settled = new Promise<UserError | null>((resolve) => {
-    this.#settle = resolve
-  })
+  readonly #end = Promise.withResolvers<UserError | null>()
 
   constructor(
     private readonly run: Run,
@@ -134,13 +124,13 @@ class RunMonitor implements ChildListener {
   async until(child: Child, stop: AbortSignal): Promise<void> {
     const end = () => child.kill('SIGINT')
     stop.addEventListener('abort', end)
-    const error = await this.#settled
+    const error = await this.#end.promise
     stop.removeEventListener('abort', end)
     if (error !== null) throw error
   }
 
   message(message: ChildMessage): void {
-    if (message.kind === 'tried') this.#settle(null)
+    if (message.kind === 'tried') this.#end.resolve(null)
     if (message.kind === 'failed') this.#failure = errorOf(this.run, message.error)
     if (message.kind !== 'record') return
     this.#state = afterRecord(this.#state, message.record)
@@ -150,7 +140,7 @@ class RunMonitor implements ChildListener {
   ended(end: ProcessEnd): void {
     const { words } = this.run
     const unexpected = () => unexpectedEnd(`the run ${words}`, end, 'run the command again with --verbose')
-    this.#settle(end.code === 0 ? null : (this.#failure ?? unexpected()))
+    this.#end.resolve(end.code === 0 ? null : (this.#failure ?? unexpected()))
   }
 }
 
@@ -165,8 +155,6 @@ function start(
   const echo = verbose ? (text: string) => void io.stderr.write(text) : null
   return startChild(script, [...command, ...own], listener, echo, { flags })
 }
-
-type Failure = Extract<ChildMessage, { kind: 'failed' }>['error']
 
 const errorOf = ({ words }: Run, { kind, message, remedy }: Failure): UserError =>
   new UserError(kind, `the run ${words}: ${message}`, remedy)

@@ -36,6 +36,14 @@ export async function peersOfFolder(folder: string): Promise<readonly LocalPeerF
   )
 }
 
+/** @throws UserError if the folder has no such peer */
+export function peerNamed(name: string, peers: readonly LocalPeerFolder[], folder: string): LocalPeerFolder {
+  const named = peers.find((peer) => peer.name === name)
+  if (named !== undefined) return named
+  const names = peers.map((peer) => peer.name).join(', ')
+  throw new UserError('usage', `${folder} has no peer named ${name}`, `choose one of ${names}`)
+}
+
 /** Whether a peer is running, but has no status yet. A resumed one has that of its previous process until it is ready. */
 export const isStarting = ({ running, pid, status }: LocalPeerFolder): boolean =>
   running && status?.pid !== pid

@@ -3,14 +3,14 @@
 import { Command, Help, Option } from 'commander'
 import { packageVersion } from '../base/node/program-version.js'
 import { exampleModel, programName } from './command-line.js'
-import type { CommandContext, ExitCode } from './context.js'
-import { PEER_PROCESS } from './context.js'
+import { type CommandContext, type ExitCode, PEER_PROCESS } from './context.js'
 import { groupedHelp } from './help/help-groups.js'
 import { manualHelp } from './help/manual.js'
 import { shortenHelp, whereToReadOn } from './help/short-help.js'
 import { splitAtMark } from './options/own-command.js'
 import { printError } from './output/errors.js'
 
+/** A command that does not call `exit` ends with 0, unless it throws. */
 type AddCommand = (program: Command, context: CommandContext, exit: (code: ExitCode) => void) => void
 
 const commands: Readonly<Record<string, () => Promise<AddCommand>>> = {

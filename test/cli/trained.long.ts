@@ -62,6 +62,16 @@ describe('A trained model on the command line', () => {
     assert.notEqual((await sample('made', '4', 'Once')).stdout, written.stdout)
   })
 
+  it('exits quietly if its output is closed in the middle of a text', async () => {
+    const running = place.start('sample', 'made', 'Once', '--length', '100000', '--engine', 'onnx-cpu')
+    await running.shows(/^Once.{3}/s)
+    running.process.stdout?.destroy()
+    const { code, stderr } = await running.ended
+    assert.equal(code, 0, stderr)
+    // A slow machine shows what it is waiting for.
+    assert.match(stderr, /^(.+ \.\.\.\n)*$/)
+  })
+
   it('counts its right answers, and writes the wrong ones to a file that is new', async () => {
     writeFileSync(join(place.folder, 'asked.csv'), 'question,answer\nWho?,Geese.\nWhere?,South.\n')
     const judge = (corpus: string, file: string) =>

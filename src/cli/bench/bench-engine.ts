@@ -5,14 +5,11 @@ import { computeThreads } from '../../base/node/compute-threads.js'
 import { availableCores } from '../../base/node/cores.js'
 import { exitCodes, UserError } from '../../base/user-error.js'
 import type { Watcher } from '../../lab/bench/engine/engine-bench.js'
-import type { EngineRow, Subject } from '../../lab/bench/engine/engine-row.js'
 import { parseSize, type Size, sizeNames } from '../../lab/bench/engine/sizes.js'
-import type { BenchResult } from '../../lab/bench/result.js'
 import { writeOutputFile } from '../../peer/store/output.js'
 import { checkDevice, type EngineName, engineNames, parseEngineName } from '../../training/engine/names.js'
 import { pythonOf } from '../../training/engine/torch/installation.js'
-import { clean } from '../../views/format/format.js'
-import type { Screen } from '../../views/terminal/screen.js'
+import { clean, several } from '../../views/format/format.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { wholeNumber } from '../options/run-options.js'
 import { ProgressLine } from '../output/progress-line.js'
@@ -116,58 +113,36 @@ async function benchEngine({ io }: CommandContext, options: BenchEngineOptions):
     await writeOutputFile(dump, '--dump', await stepFile(options.size[0]))
     if (!json) io.stderr.write(`wrote the training step of size ${options.size[0].name} to ${dump}\n`)
   }
-  const { result, interrupted } = await measure(io, options)
+  const bench = {
+    engines: engine,
+    sizes: options.size,
+    threads: options.threads ?? defaultThreads(),
+    device: device ?? null,
+    steps: options.steps ?? null,
+    python: against === undefined ? null : (python ?? pythonOf(process.env)),
+  }
+  const line = new ProgressLine(json ? null : io.stderr)
+  line.draw('looking for engines')
+  const { result, interrupted } = await runInterruptibly(io, async (signal) => {
+    const { benchEngines } = await import('../../lab/bench/engine/engine-bench.js')
+    return benchEngines(bench, watcherOn(line), signal)
+  }).finally(() => line.clear())
   if (result === null || (interrupted && result.rows.length === 0)) return INTERRUPTED
   await printResult(result, engineTable, io, options)
   if (interrupted) return INTERRUPTED
   return result.rows.some(({ failure }) => failure !== null) ? exitCodes.engine : 0
 }
 
-/** Ctrl-C ends the measurement early. The result then has the finished rows, or is null if there are none yet. */
-async function measure(
-  io: CommandContext['io'],
-  { size, engine, threads = defaultThreads(), steps, against, python, device, json }: BenchEngineOptions,
-): Promise<{ result: BenchResult<EngineRow> | null; interrupted: boolean }> {
-  const progress = new BenchProgress(json ? null : io.stderr)
-  const bench = {
-    engines: engine,
-    sizes: size,
-    threads,
-    device: device ?? null,
-    steps: steps ?? null,
-    python: against === undefined ? null : (python ?? pythonOf(process.env)),
-  }
-  return runInterruptibly(io, async (signal) => {
-    const { benchEngines } = await import('../../lab/bench/engine/engine-bench.js')
-    return benchEngines(bench, progress, signal)
-  }).finally(() => progress.close())
-}
-
 /** Shows the progress of a bench: a status line on a terminal, otherwise one line for each row. */
-class BenchProgress implements Watcher {
-  readonly #line: ProgressLine
-  #row = ''
-
-  /** @param screen null to print nothing */
-  constructor(screen: Screen | null) {
-    this.#line = new ProgressLine(screen)
-    this.#line.draw('looking for engines')
-  }
-
-  readonly found = (engine: string, reason: string): void => {
-    this.#line.print(`${engine}: ${clean(reason)}`)
-  }
-
-  readonly began = ({ engine, size, threads }: Subject, row: number, rows: number): void => {
-    const withThreads = `${threads} thread${threads === 1 ? '' : 's'}`
-    this.#row = `${row} of ${rows}: ${engine}, size ${size.name}, ${withThreads}`
-    if (this.#line.isLive) this.#line.draw(`${this.#row}  warming up`)
-    else this.#line.print(this.#row)
-  }
-
-  readonly progressed = (share: number, leftMs: number): void => this.#line.bar(this.#row, share, leftMs)
-
-  close(): void {
-    this.#line.clear()
+function watcherOn(line: ProgressLine): Watcher {
+  let current = ''
+  return {
+    found: (engine, reason) => line.print(`${engine}: ${clean(reason)}`),
+    began: ({ engine, size, threads }, row, rows) => {
+      current = `${row} of ${rows}: ${engine}, size ${size.name}, ${several(threads, 'thread')}`
+      if (line.isLive) line.draw(`${current}  warming up`)
+      else line.print(current)
+    },
+    progressed: (share, leftMs) => line.bar(current, share, leftMs),
   }
 }

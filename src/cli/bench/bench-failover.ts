@@ -1,4 +1,8 @@
 // `skein bench failover`: measures how long a swarm of real processes has no leader, and what that costs.
+
+import { mkdtempDisposable } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
 import { LeaderKills } from '../../lab/bench/failover-kills.js'
@@ -9,13 +13,16 @@ import {
   failoverSummary,
 } from '../../lab/bench/failover-row.js'
 import { type BenchResult, thisMachine } from '../../lab/bench/result.js'
+import { readRecords } from '../../peer/history/event-file.js'
+import { runPaths } from '../../peer/store/run-paths.js'
 import { clean, percent } from '../../views/format/format.js'
 import type { Column } from '../../views/terminal/table.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { wholeNumber } from '../options/run-options.js'
+import { left, right } from '../output/columns.js'
 import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
-import { BenchSwarm, benchPeers } from './bench-swarm.js'
-import { checkFile, jsonOption, left, type OutputOptions, printResult, resultTable, right } from './runner.js'
+import { benchPeers, benchSupervisor, runUntil } from './bench-swarm.js'
+import { checkFile, jsonOption, type OutputOptions, printResult, resultTable } from './runner.js'
 
 interface BenchFailoverOptions extends OutputOptions {
   readonly kills: number
@@ -46,16 +53,10 @@ export function addBenchFailover(
     .action(async (options: BenchFailoverOptions) => exit(await failover(context, options)))
 }
 
-async function failover(
-  { io, script }: CommandContext,
-  { kills, json, out }: BenchFailoverOptions,
-): Promise<ExitCode> {
-  await checkFile(out, '--out')
-  const say = (text: string) => {
-    if (!json) io.stderr.write(`${clean(text)}\n`)
-  }
-  const { result, interrupted } = await measure(script, kills, say, (handler) => io.whenClosed(handler))
-  await printResult(result, failoverTable, io, { json, out })
+async function failover(context: CommandContext, options: BenchFailoverOptions): Promise<ExitCode> {
+  await checkFile(options.out, '--out')
+  const { result, interrupted } = await measure(context, options)
+  await printResult(result, failoverTable, context.io, options)
   if (interrupted) return INTERRUPTED
   return result.summary.brokenPromises.length === 0 && result.summary.unequal === 0 ? 0 : PROMISE_BROKEN
 }
@@ -63,18 +64,18 @@ async function failover(
 const PROMISE_BROKEN = 1
 
 /** Ctrl-C ends the measurement early. The result then has the kills from which the swarm has recovered. */
-async function measure(
-  script: string,
-  count: number,
-  say: (text: string) => void,
-  whenClosed: (handler: () => void) => void,
-): Promise<{ result: FailoverResult; interrupted: boolean }> {
+async function measure({ io, script }: CommandContext, { kills: count, json }: BenchFailoverOptions) {
+  const say = (text: string) => {
+    if (!json) io.stderr.write(`${clean(text)}\n`)
+  }
+  await using temporary = await mkdtempDisposable(join(tmpdir(), 'skein-bench-'))
+  const folder = join(temporary.path, 'run')
   const timers = new Set<NodeJS.Timeout>()
   const kills: LeaderKills = new LeaderKills({
     kills: count,
     voters: benchPeers.length,
-    kill: (peer) => bench.supervisor.kill(peer),
-    restart: (peer) => bench.supervisor.restart(peer),
+    kill: (peer) => supervisor.kill(peer),
+    restart: (peer) => supervisor.restart(peer),
     progressed: (done) => {
       say(done === count ? 'stopping' : `kill ${done + 1} of ${count}`)
       recoveryTimer.refresh()
@@ -82,36 +83,28 @@ async function measure(
     later: (ms, run) => void timers.add(setTimeout(run, ms)),
     now: Date.now,
   })
-  const bench: BenchSwarm = new BenchSwarm({
-    script,
-    record: (record) => kills.heard(record),
-    note: say,
-  })
+  const supervisor = benchSupervisor(script, folder, { record: (record) => kills.heard(record), note: say })
   let interrupted = false
-  let giveUp: (error?: Error) => void = () => {}
-  const ended = new Promise<void>((resolve, reject) => {
-    giveUp = (error) => (error === undefined ? resolve() : reject(error))
-  })
+  const givenUp = Promise.withResolvers<void>()
   const stop = () => {
     interrupted = true
-    giveUp()
+    givenUp.resolve()
   }
-  const recoveryTimer = setTimeout(() => giveUp(tooSlow(kills.done.length)), recoveryTimeoutMs)
-  const stopListening = onInterrupt((times) => (times === 1 ? stop() : bench.supervisor.interrupt(times)))
-  whenClosed(stop)
+  const recoveryTimer = setTimeout(() => givenUp.reject(tooSlow(kills.done.length)), recoveryTimeoutMs)
+  const stopListening = onInterrupt((times) => (times === 1 ? stop() : supervisor.interrupt(times)))
+  io.whenClosed(stop)
   say(`starting ${benchPeers.length} peers`)
   try {
-    const enough = Promise.race([kills.finished, ended])
-    const records = await bench.run(enough)
-    await enough
+    await runUntil(supervisor, Promise.race([kills.finished, givenUp.promise]))
+    const records = await readRecords(runPaths(folder).events)
     const rows = failoverRows(records, kills.done)
     const summary = failoverSummary(records, kills.done, rows)
     const machine = thisMachine({ onnxruntime: null, torch: null })
-    return { result: { bench: 'failover', machine, rows, summary }, interrupted }
+    const result: FailoverResult = { bench: 'failover', machine, rows, summary }
+    return { result, interrupted }
   } finally {
     stopListening()
     for (const timer of [...timers, recoveryTimer]) clearTimeout(timer)
-    await bench.remove()
   }
 }
 

@@ -9,15 +9,14 @@ import type { Column } from '../../views/terminal/table.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { fetchModelArgument } from '../options/model-argument.js'
 import { collect, wholeNumber } from '../options/run-options.js'
+import { left, right } from '../output/columns.js'
 import { INTERRUPTED } from '../supervisor/interrupts.js'
 import {
   checkFile,
   jsonOption,
-  left,
   type OutputOptions,
   printResult,
   resultTable,
-  right,
   runInterruptibly,
 } from './runner.js'
 
@@ -86,14 +85,10 @@ async function benchFinetune(
   await checkFile(out, '--out')
   const model = await fetchModelArgument(options.from, io)
   const note = (text: string) => json || io.stderr.write(`${text}\n`)
+  const figures = (row: FinetuneRow) => measures(tests).map(({ title, text }) => `${title}: ${text(row)}`)
   const watcher = {
     began: (what: string) => note(`fine-tuning with ${what} ...`),
-    measured: (row: FinetuneRow) =>
-      note(
-        `  ${measures(tests)
-          .map(({ title, text }) => `${title}: ${text(row)}`)
-          .join(', ')}`,
-      ),
+    measured: (row: FinetuneRow) => note(`  ${figures(row).join(', ')}`),
   }
   const { result } = await runInterruptibly(io, async (signal) => {
     const { measureFinetune } = await import('../../lab/bench/finetune/finetune-bench.js')

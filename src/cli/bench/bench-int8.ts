@@ -4,10 +4,12 @@ import { mean } from '../../base/statistics.js'
 import type { Int8Result, Int8Row } from '../../lab/bench/finetune/int8-bench.js'
 import { openSwarmFile, swarmIn } from '../../peer/options/swarm-source.js'
 import { loss } from '../../views/format/format.js'
+import type { Column } from '../../views/terminal/table.js'
 import type { CommandContext } from '../context.js'
 import { assignmentsFrom } from '../options/from-option.js'
 import { collect, wholeNumber } from '../options/run-options.js'
-import { jsonOption, printResult, resultTable, right } from './runner.js'
+import { right } from '../output/columns.js'
+import { jsonOption, printResult, resultTable } from './runner.js'
 
 interface BenchInt8Options {
   readonly from: string
@@ -57,15 +59,14 @@ async function benchInt8({ io }: CommandContext, options: BenchInt8Options): Pro
 }
 
 function linesOf({ machine, rows, profile }: Int8Result): string[] {
-  const cells: Record<string, (row: Int8Row) => string> = {
-    step: ({ step }) => String(step),
-    float32: ({ float32 }) => `${float32.seconds.toFixed(2)} s`,
-    int8: ({ int8 }) => `${int8.seconds.toFixed(2)} s`,
-    'float32 loss': ({ float32 }) => loss(float32.loss),
-    'int8 loss': ({ int8 }) => loss(int8.loss),
-    cosine: ({ cosine }) => cosine.toFixed(4),
-  }
-  const columns = Object.entries(cells).map(([title, text]) => right(title, text))
+  const columns: Column<Int8Row>[] = [
+    right('step', ({ step }) => String(step)),
+    right('float32', ({ float32 }) => `${float32.seconds.toFixed(2)} s`),
+    right('int8', ({ int8 }) => `${int8.seconds.toFixed(2)} s`),
+    right('float32 loss', ({ float32 }) => loss(float32.loss)),
+    right('int8 loss', ({ int8 }) => loss(int8.loss)),
+    right('cosine', ({ cosine }) => cosine.toFixed(4)),
+  ]
   const speedup =
     mean(rows.map(({ float32 }) => float32.seconds)) / mean(rows.map(({ int8 }) => int8.seconds))
   const cosine = mean(rows.map((row) => row.cosine))

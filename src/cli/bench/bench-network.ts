@@ -13,7 +13,8 @@ import { usualMode, writeFileAtomically } from '../../peer/store/atomic.js'
 import type { Column } from '../../views/terminal/table.js'
 import type { CommandContext } from '../context.js'
 import { wholeNumber } from '../options/run-options.js'
-import { jsonOption, left, oneOf, printResult, readResult, resultTable, right } from './runner.js'
+import { left, right } from '../output/columns.js'
+import { jsonOption, oneOf, printResult, readResult, resultTable } from './runner.js'
 
 interface BenchNetworkOptions {
   readonly only: readonly NetworkPart[]

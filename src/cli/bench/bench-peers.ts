@@ -1,7 +1,7 @@
 // `skein bench peers`: compares skein with other trainers on the same job.
 
 import { existsSync } from 'node:fs'
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { exitCodes, UserError } from '../../base/user-error.js'
 import { churnTiming } from '../../lab/bench/peers/churn.js'
 import { describeSettings, settingsName, settingsOf } from '../../lab/bench/peers/contestants.js'
@@ -25,7 +25,7 @@ import { usualMode, writeFileAtomically } from '../../peer/store/atomic.js'
 import { writeOutputFile } from '../../peer/store/output.js'
 import { clean, loss as nats } from '../../views/format/format.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { wholeNumber } from '../options/run-options.js'
+import { positiveNumber, wholeNumber } from '../options/run-options.js'
 import { ProgressLine } from '../output/progress-line.js'
 import { INTERRUPTED } from '../supervisor/interrupts.js'
 import { peersTable, rowText, turnText } from './peers-table.js'
@@ -86,12 +86,12 @@ export function addBenchPeers(bench: Command, context: CommandContext, exit: (co
     .option(
       '--loss <nats>',
       `validation loss to reach, in nats per byte; example: --loss 1.2 (default: ${DEFAULT_LOSS.stories}, with --corpus ${DEFAULT_LOSS.corpus})`,
-      parsePositive,
+      positiveNumber,
     )
     .option(
       '--stretch <factor>',
       "makes every contestant's run this many times as long, for a lower loss; example: --stretch 3",
-      parsePositive,
+      positiveNumber,
       1,
     )
     .option(
@@ -139,7 +139,9 @@ async function benchContestants(
     if (into !== undefined && result !== earlier)
       await writeFileAtomically(into, [Buffer.from(`${JSON.stringify(result, null, 2)}\n`)], usualMode)
     await printResult(result, peersTable, io, { json, out })
-    if (picture !== undefined) await writeOutputFile(picture, '--picture', await pictureOf(result))
+    if (picture === undefined) return
+    const { printTheme, svgOf } = await import('../../lab/report/draw.js')
+    await writeOutputFile(picture, '--picture', await svgOf(peersChart(result), printTheme))
   }
   if (options.rounds === 0) {
     if (earlier === null)
@@ -174,11 +176,6 @@ function watcherOn(line: ProgressLine): PeersWatcher {
   }
 }
 
-async function pictureOf(result: PeersResult): Promise<string> {
-  const { printTheme, svgOf } = await import('../../lab/report/draw.js')
-  return svgOf(peersChart(result), printTheme)
-}
-
 function requireSameJob(
   path: string,
   earlier: PeersResult,
@@ -197,10 +194,4 @@ function requireSameJob(
       if ((earlier.settings[settingsName(name, line)] ?? settings) !== settings)
         throw refuse(`with other settings for ${name}`, 'choose a new file; --rounds 0 still shows this one')
     }
-}
-
-function parsePositive(text: string): number {
-  const value = Number(text)
-  if (Number.isFinite(value) && value > 0) return value
-  throw new InvalidArgumentError('Expected a number above 0.')
 }

@@ -1,5 +1,5 @@
 // `skein bench plan`: compares the predictions of `skein plan` with real processes.
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtempDisposable } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Command } from 'commander'
@@ -15,9 +15,10 @@ import { bytes, percent } from '../../views/format/format.js'
 import type { Column } from '../../views/terminal/table.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { realRuns } from '../lab-run.js'
+import { left, right } from '../output/columns.js'
 import { LabProgress } from '../output/lab-progress.js'
 import { INTERRUPTED } from '../supervisor/interrupts.js'
-import { jsonOption, left, printResult, resultTable, runInterruptibly } from './runner.js'
+import { jsonOption, printResult, resultTable, runInterruptibly } from './runner.js'
 
 export function addBenchPlan(bench: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   bench
@@ -33,18 +34,13 @@ export function addBenchPlan(bench: Command, context: CommandContext, exit: (cod
 
 async function benchPlan(context: CommandContext, json: boolean): Promise<ExitCode> {
   const { io } = context
+  const progress = new LabProgress(json ? null : io.stderr, programVersion())
   const { result } = await runInterruptibly(io, async (signal): Promise<BenchResult<PlanRow>> => {
-    const progress = new LabProgress(json ? null : io.stderr, programVersion())
-    const path = await mkdtemp(join(tmpdir(), 'skein-bench-plan-'))
-    try {
-      const rows = await measureSwarms(context, await LabFolder.open(path, {}), progress, signal)
-      const machine = thisMachine({ onnxruntime: packageVersion('onnxruntime-node'), torch: null })
-      return { bench: 'plan', machine, rows }
-    } finally {
-      progress.close()
-      await rm(path, { recursive: true, force: true })
-    }
-  })
+    await using temporary = await mkdtempDisposable(join(tmpdir(), 'skein-bench-plan-'))
+    const rows = await measureSwarms(context, await LabFolder.open(temporary.path, {}), progress, signal)
+    const machine = thisMachine({ onnxruntime: packageVersion('onnxruntime-node'), torch: null })
+    return { bench: 'plan', machine, rows }
+  }).finally(() => progress.close())
   if (result === null) return INTERRUPTED
   await printResult(result, (_, width) => resultTable(result, columns, width), io, { json })
   return 0
@@ -70,11 +66,10 @@ async function measureSwarms(
     const measures = await folder.measures(run)
     if (measures === null) throw new Error(`the run ${run.words} did not record its end`)
     progress.ended(run, measures)
-    const { peers } = run.swarm
     const predicted = await forecast(run.swarm, byteTokenizer)
     // The measured time ends with the last version.
     const plan = planFigures({ ...predicted, seconds: predicted.seconds - predicted.endingSeconds })
-    rows.push({ swarm: run.words, peers: peers.length, plan, real: planFigures(measures) })
+    rows.push({ swarm: run.words, peers: run.swarm.peers.length, plan, real: planFigures(measures) })
   }
   return rows
 }
@@ -96,17 +91,13 @@ function comparison(
   figure: keyof PlanFigures,
   text: (value: number) => string,
 ): Column<PlanRow> {
-  return {
-    title,
-    align: 'right',
-    spare,
-    text: ({ plan, real }) => {
-      const [predicted, actual] = [plan[figure], real[figure]]
-      const error =
-        actual === 0 ? '' : ` ${predicted < actual ? '-' : '+'}${percent(Math.abs(predicted / actual - 1))}`
-      return `${text(predicted)} / ${text(actual)}${error}`
-    },
+  const compared = ({ plan, real }: PlanRow) => {
+    const [predicted, actual] = [plan[figure], real[figure]]
+    const error =
+      actual === 0 ? '' : ` ${predicted < actual ? '-' : '+'}${percent(Math.abs(predicted / actual - 1))}`
+    return `${text(predicted)} / ${text(actual)}${error}`
   }
+  return right(title, compared, spare)
 }
 
 const columns: readonly Column<PlanRow>[] = [

@@ -3,7 +3,8 @@ import type { EngineRow } from '../../lab/bench/engine/engine-row.js'
 import type { BenchResult } from '../../lab/bench/result.js'
 import { bytes, clean, count, percent } from '../../views/format/format.js'
 import type { Column } from '../../views/terminal/table.js'
-import { left, resultTable, right } from './runner.js'
+import { left, right } from '../output/columns.js'
+import { resultTable } from './runner.js'
 
 /** Formats a table cell, which is blank if the value was not measured. */
 const cell = (value: number | null, text: (value: number) => string): string =>

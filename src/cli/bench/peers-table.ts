@@ -12,7 +12,8 @@ import {
 import { QUIET_LOAD } from '../../lab/bench/peers/turns.js'
 import { bytes, clean } from '../../views/format/format.js'
 import type { Column } from '../../views/terminal/table.js'
-import { left, resultTable, right } from './runner.js'
+import { left, right } from '../output/columns.js'
+import { resultTable } from './runner.js'
 
 const seconds = (value: number): string =>
   value === Number.POSITIVE_INFINITY ? 'never' : `${value.toFixed(value < 9.95 ? 1 : 0)} s`

@@ -9,7 +9,7 @@ import { checkOutputFile, writeOutputFile } from '../../peer/store/output.js'
 import { bytes, clean } from '../../views/format/format.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
 import type { Io } from '../io.js'
-import { onInterrupt } from '../supervisor/interrupts.js'
+import { untilInterrupted } from '../supervisor/interrupts.js'
 
 export interface OutputOptions {
   readonly json: boolean
@@ -41,23 +41,11 @@ export const oneOf =
     return name
   }
 
-/**
- * Runs a measurement with a signal that aborts at Ctrl-C, or when the output is closed. An interrupted measurement may
- * return its finished rows; if it throws instead, the result is null.
- */
-export async function runInterruptibly<Result>(io: Io, measure: (signal: AbortSignal) => Promise<Result>) {
-  const abort = new AbortController()
-  const stopListening = onInterrupt(() => abort.abort())
-  io.whenClosed(() => abort.abort())
-  try {
-    return { result: await measure(abort.signal), interrupted: abort.signal.aborted }
-  } catch (error) {
-    if (abort.signal.aborted) return { result: null, interrupted: true }
-    throw error
-  } finally {
-    stopListening()
-  }
-}
+/** An interrupted measurement may return its finished rows; if it throws instead, the result is null. */
+export const runInterruptibly = <Result>(io: Io, measure: (signal: AbortSignal) => Promise<Result>) =>
+  untilInterrupted(io, (signal) =>
+    measure(signal).catch((error) => (signal.aborted ? null : Promise.reject(error))),
+  )
 
 /** Checks early that the file can be written, instead of failing after minutes of measuring. */
 export async function checkFile(path: string | undefined, option: string): Promise<void> {
@@ -92,25 +80,17 @@ export async function printResult<Result>(
   io.stdout.write(json ? text : `${table(result, io.stdout.columns ?? 120).join('\n')}\n`)
 }
 
-const aligned =
-  (align: 'left' | 'right') =>
-  <Row>(title: string, text: (row: Row) => string, spare = 0): Column<Row> => ({ title, align, spare, text })
-export const left = aligned('left')
-export const right = aligned('right')
-
-/** Formats rows as a table, below a description of the machine and its libraries, and any further `heading`. */
+/** Formats rows as a table, below a description of the machine and its libraries. */
 export function resultTable<Row>(
   { machine, rows }: { readonly machine: Machine; readonly rows: readonly Row[] },
   columns: readonly Column<Row>[],
   width: number,
-  ...heading: string[]
 ): string[] {
   const { cpu, cores, memoryBytes, os, node, onnxruntime, torch } = machine
   const libraries = [onnxruntime && `onnxruntime ${onnxruntime}`, torch && `torch ${clean(torch)}`]
   return [
     `${cpu}, ${cores} cores, ${bytes(memoryBytes)}, ${os}`,
     [`node ${node}`, ...libraries].filter(Boolean).join(', '),
-    ...heading,
     '',
     ...tableLines(rows, columns, width),
   ]

@@ -16,7 +16,6 @@ import { type DataLayout, layoutOf } from '../../protocol/swarmfile/data-layout.
 import { isTicket } from '../../protocol/wire/ticket.js'
 import { cleanLines } from '../../views/format/format.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import type { Io } from '../io.js'
 import { addEngineOptions, addLayoutOptions, collect, optionFor, threadsFor } from '../options/run-options.js'
 import { expandTicketFile, readTarget, type Target } from '../options/targets.js'
 import { type Check, firstReason, wouldWork } from '../output/doctor-check.js'
@@ -79,26 +78,15 @@ export function addDoctor(program: Command, context: CommandContext, exit: (code
       false,
     )
     .option('--json', 'prints one JSON document and nothing else; example: --json > doctor.json', false)
-    .action(async (given: string | undefined) =>
-      exit(
-        await doctor(
-          context,
-          given === undefined ? null : expandTicketFile(given),
-          command.optsWithGlobals<DoctorOptions>(),
-        ),
-      ),
-    )
+    .action(async (given?: string) => exit(await doctor(context, given, command.optsWithGlobals())))
   addEngineOptions(command).addHelpText(
     'after',
     '\nExamples:\n  skein doctor\n  skein doctor --gpu\n  skein doctor peers/trio.yaml --corpus ~/books\n  skein doctor hf://HuggingFaceTB/SmolLM2-360M-Instruct\n  skein doctor skein1...',
   )
 }
 
-async function doctor(
-  { io }: CommandContext,
-  given: string | null,
-  options: DoctorOptions,
-): Promise<ExitCode> {
+async function doctor({ io }: CommandContext, typed: string | undefined, options: DoctorOptions) {
+  const given = typed === undefined ? null : expandTicketFile(typed)
   const { json } = options
   const checks: Check[] = []
   const tell = (fact: Fact) => {
@@ -128,7 +116,7 @@ async function doctor(
     })
   const works = wouldWork(checks)
   if (json) io.stdout.write(`${JSON.stringify({ checks, wouldWork: works }, null, 2)}\n`)
-  else printVerdict(io, options.gpu ? 'training on the GPU' : subjectOf(given), checks)
+  else io.stdout.write(`\n${verdict(options.gpu ? 'training on the GPU' : subjectOf(given), checks)}\n`)
   return works ? 0 : 1
 }
 
@@ -145,14 +133,8 @@ function readGiven(given: string | null, tell: (fact: Fact) => void): Given {
   try {
     if (name === 'file') {
       const swarm = readSwarmFile(given, [])
-      const { peers, clusters } = swarm
-      tell({
-        about: 'file',
-        path: given,
-        run: swarm.name,
-        peers: peers.length,
-        clusters: clusters.length,
-      })
+      const { name: run, peers, clusters } = swarm
+      tell({ about: 'file', path: given, run, peers: peers.length, clusters: clusters.length })
       return { ...nothingGiven, swarm }
     }
     const target = readTarget(given)
@@ -223,9 +205,7 @@ function checkLines(checks: readonly Check[]): string[] {
 const subjectOf = (given: string | null): string =>
   given === null || !(isTicket(given) || looksLikeAddress(given)) ? 'training here' : 'joining'
 
-function printVerdict({ stdout }: Io, subject: string, checks: readonly Check[]): void {
+function verdict(subject: string, checks: readonly Check[]): string {
   const reason = firstReason(checks)
-  stdout.write(
-    `\n${reason === null ? `${subject} would work` : `${subject} would not work: ${cleanLines(reason)}`}\n`,
-  )
+  return reason === null ? `${subject} would work` : `${subject} would not work: ${cleanLines(reason)}`
 }

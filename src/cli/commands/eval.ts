@@ -25,7 +25,7 @@ import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
 import { clean, count, loss as nats, quality, safeJson } from '../../views/format/format.js'
 import { countsText } from '../../views/format/numbers.js'
 import { leftOutLines } from '../../views/terminal/corpus-text.js'
-import type { CommandContext, ExitCode } from '../context.js'
+import type { CommandContext } from '../context.js'
 import { createNewFile } from '../eval/answer-file.js'
 import type { AnswerOptions } from '../eval/evaluate-answers.js'
 import { writeWrongAnswers } from '../eval/wrong-answers.js'
@@ -44,7 +44,7 @@ interface EvalOptions extends AnswerOptions, CheckpointOption {
 const generating = (flags: string, help: string): Option =>
   new Option(flags, help).conflicts(['batches', 'wrong'])
 
-export function addEval(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
+export function addEval(program: Command, context: CommandContext): void {
   addLayoutOptions(addEngineOptions(program.command('eval')))
     .argument('<run-folder>', MODEL_ARGUMENT_HELP)
     .summary('evaluates the model of a run on a dataset')
@@ -97,7 +97,6 @@ export function addEval(program: Command, context: CommandContext, exit: (code: 
     )
     .action(async (place: string, options: EvalOptions) => {
       context.io.stdout.write(`${(await evaluate(context, place, options)).join('\n')}\n`)
-      exit(0)
     })
 }
 

@@ -19,9 +19,9 @@ import { writeFileAtomically } from '../../peer/store/atomic.js'
 import { checkOutput, type Output, visibleNamesIn, writeOutput } from '../../peer/store/output.js'
 import { elements } from '../../protocol/vectors/layout.js'
 import { architectureOf } from '../../training/model/kinds.js'
-import type { CommandContext, ExitCode } from '../context.js'
+import type { CommandContext } from '../context.js'
 import { exportTransformers } from '../export-transformers.js'
-import { type CheckpointOption, checkpointNote, checkpointOption } from '../options/checkpoint-option.js'
+import { type CheckpointOption, checkpointOption } from '../options/checkpoint-option.js'
 import {
   fetchModelArgument,
   loadModelArgument,
@@ -30,7 +30,7 @@ import {
 } from '../options/model-argument.js'
 import { adapterUsage, folderUsage, ggufUsage, multimodalAdapterUsage } from '../output/export-usage.js'
 import { modelCard } from '../output/model-card.js'
-import { type OnProgress, warningOn, withProgress } from '../output/progress.js'
+import { noteOn, type OnProgress, warningOn, withProgress } from '../output/progress.js'
 import { withTrainedTokens } from '../output/trained-tokens.js'
 
 interface ExportOptions extends CheckpointOption {
@@ -50,7 +50,7 @@ function precisionIn(text: string): GgufPrecision {
   )
 }
 
-export function addExport(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
+export function addExport(program: Command, context: CommandContext): void {
   program
     .command('export')
     .argument('<run-folder>', MODEL_ARGUMENT_HELP)
@@ -83,10 +83,7 @@ export function addExport(program: Command, context: CommandContext, exit: (code
     )
     .addOption(checkpointOption())
     .addHelpText('after', '\nExample:\n  skein export runs/trio --out stories')
-    .action(async (place: string, options: ExportOptions) => {
-      await write(context, place, options)
-      exit(0)
-    })
+    .action((place: string, options: ExportOptions) => write(context, place, options))
 }
 
 async function write({ io }: CommandContext, place: string, options: ExportOptions): Promise<void> {
@@ -108,7 +105,7 @@ async function write({ io }: CommandContext, place: string, options: ExportOptio
       openStoredModel(trained.place, listener),
     ),
   })
-  const { trained, stored } = await withModel(source, open, checkpoint, checkpointNote(io))
+  const { trained, stored } = await withModel(source, open, checkpoint, noteOn(io))
   const folder = out ?? usualFolder(place, part)
   const origin = trained.origin
     ? await withTrainedTokens(trained.origin, place, trained.name)
@@ -265,17 +262,8 @@ async function writeModel(
   }
 }
 
-async function writeAdapters({
-  place,
-  trained,
-  stored,
-  origin,
-  speech,
-  folder,
-  draft,
-  gguf,
-  what,
-}: Job): Promise<Written> {
+async function writeAdapters(job: Job): Promise<Written> {
+  const { place, trained, stored, origin, speech, folder, draft, gguf, what } = job
   const { adapters, frozen, model, vocabulary } = stored
   const decoder = decoderOf(model, vocabulary)
   const own = origin.base?.isIndirect ? {} : (origin.base ?? {})

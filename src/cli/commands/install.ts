@@ -4,7 +4,7 @@ import { Argument, type Command, InvalidArgumentError } from 'commander'
 import { quoted } from '../../base/node/shell.js'
 import { installationPaths } from '../../training/engine/torch/installation.js'
 import { commandLine } from '../command-line.js'
-import type { CommandContext, ExitCode } from '../context.js'
+import type { CommandContext } from '../context.js'
 import { findPython, installTorch } from '../install/install-torch.js'
 import { chooseBuild, indexOf, isCudaOnLinux, isOutdated, type TorchBuild } from '../install/torch-build.js'
 import type { Io } from '../io.js'
@@ -15,7 +15,7 @@ interface InstallOptions {
   readonly dryRun: boolean
 }
 
-export function addInstall(program: Command, { io }: CommandContext, exit: (code: ExitCode) => void): void {
+export function addInstall(program: Command, { io }: CommandContext): void {
   program
     .command('install')
     .addArgument(new Argument('<package>', 'what to install').choices(['torch']))
@@ -34,10 +34,7 @@ export function addInstall(program: Command, { io }: CommandContext, exit: (code
     )
     .option('--dry-run', 'only says what it would install; example: --dry-run', false)
     .addHelpText('after', '\nExample:\n  skein install torch')
-    .action(async (_: string, options: InstallOptions) => {
-      await install(options, io)
-      exit(0)
-    })
+    .action((_: string, options: InstallOptions) => install(options, io))
 }
 
 function parseBuild(name: string): string {

@@ -14,7 +14,6 @@ import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import { relayOn } from '../../protocol/ports/paths.js'
 import { hasLayout, layoutArguments } from '../../protocol/swarmfile/data-layout.js'
 import { parsePeerSettings } from '../../protocol/swarmfile/peer-settings.js'
-import { cleanLines } from '../../views/format/format.js'
 import { commandLine, resumeCommand } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { checkNotJoined } from '../duplicate-join.js'
@@ -29,6 +28,7 @@ import { addNetworkOptions, addRole, type RoleOptions } from '../options/network
 import { checkCommandIsTyped } from '../options/own-command.js'
 import { addBootstrap, addRunOptions, optionFor, type RunOptions } from '../options/run-options.js'
 import { readTarget, readTargets } from '../options/targets.js'
+import { noteOn } from '../output/progress.js'
 import { addStayOptions, checkStayOptions, type StayOptions, stayFolder } from '../stay/stay-options.js'
 import { relayFor } from './relay.js'
 
@@ -177,10 +177,7 @@ async function optionsOf({ io }: CommandContext, command: Command, target?: stri
     canAsk: target !== undefined || options.bootstrap.length > 0,
     command: again,
   }
-  return {
-    ...options,
-    corpus: await findResumedCorpus(resuming, (note) => io.stderr.write(`${cleanLines(note)}\n`)),
-  }
+  return { ...options, corpus: await findResumedCorpus(resuming, noteOn(io)) }
 }
 
 /** Unique even if several peers run on this machine. */

@@ -35,7 +35,7 @@ import {
 } from '../options/run-options.js'
 import { LabProgress } from '../output/lab-progress.js'
 import { warningOn, withProgress } from '../output/progress.js'
-import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
+import { INTERRUPTED, untilInterrupted } from '../supervisor/interrupts.js'
 
 /** The options of `up` for hardware and ports, which real peers get. */
 const peerOptions = [
@@ -163,15 +163,11 @@ async function lab(context: CommandContext, file: string, options: LabOptions): 
       throw error
     })
   }
-  const stop = new AbortController()
-  const stopListening = onInterrupt(() => stop.abort())
-  context.io.whenClosed(() => stop.abort())
   const progress = new LabProgress(json ? null : context.io.stderr, programVersion())
   const means = { engine, device, verbose, hosts, forPeers }
   const virtualRuns = new VirtualRuns(context, means, progress.moved)
-  let rows: readonly Row[]
-  try {
-    rows = await runSweep({
+  const { result: rows, interrupted } = await untilInterrupted(context.io, (stop) =>
+    runSweep({
       sweep,
       by: hosts ? `hosts ${engine}` : real ? 'processes' : engine,
       folder,
@@ -179,17 +175,15 @@ async function lab(context: CommandContext, file: string, options: LabOptions): 
       jobs: real ? 1 : (options.jobs ?? availableCores()),
       carry: real ? realRuns(context, means, progress.moved) : virtualRuns.carry,
       watcher: progress,
-      stop: stop.signal,
-    })
-  } finally {
-    virtualRuns.close()
-    progress.close()
-    stopListening()
-    await folder.close()
-  }
+      stop,
+    }).finally(() => {
+      virtualRuns.close()
+      progress.close()
+    }),
+  ).finally(() => folder.close())
   if (json) context.io.stdout.write(`${JSON.stringify({ rows })}\n`)
   else if (rows.length > 0) context.io.stdout.write(`${shown(context.io, rows, folder)}\n`)
-  if (!stop.signal.aborted) return 0
+  if (!interrupted) return 0
   const missing = sweep.settings.length - rows.length
   const again = commandLine(process.argv.slice(2))
   if (!json)

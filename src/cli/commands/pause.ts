@@ -6,8 +6,8 @@ import { readStatus } from '../../peer/status/last-status.js'
 import { peerPaths } from '../../peer/store/run-paths.js'
 import { clean } from '../../views/format/format.js'
 import { commandLine } from '../command-line.js'
-import type { CommandContext, ExitCode } from '../context.js'
-import { peersOfFolder } from '../local-peers.js'
+import type { CommandContext } from '../context.js'
+import { peerNamed, peersOfFolder } from '../local-peers.js'
 import { awaitPeers, resumeLines, setRequest } from '../peer-requests.js'
 import { endIn } from '../run-listing.js'
 
@@ -26,7 +26,7 @@ const texts = {
 
 const adder =
   (verb: keyof typeof texts) =>
-  (program: Command, { io }: CommandContext, exit: (code: ExitCode) => void): void => {
+  (program: Command, { io }: CommandContext): void => {
     program
       .command(verb)
       .argument('<run-folder>', 'folder of the run, as listed by `skein runs`')
@@ -37,7 +37,6 @@ const adder =
       .action(async (folder: string, { name }: { name?: string }) => {
         const lines = await setPaused(folder, await runningPeers(folder, name), verb === 'pause')
         io.stdout.write(`${lines.map(clean).join('\n')}\n`)
-        exit(0)
       })
   }
 
@@ -47,13 +46,7 @@ export const addContinue = adder('continue')
 async function runningPeers(folder: string, only?: string): Promise<readonly string[]> {
   const all = await peersOfFolder(folder)
   const namesOf = (peers: typeof all) => peers.map(({ name }) => name)
-  const chosen = all.filter(({ name }) => name === (only ?? name))
-  if (chosen.length === 0)
-    throw new UserError(
-      'usage',
-      `${folder} has no peer named ${only}`,
-      `choose one of ${namesOf(all).join(', ')}`,
-    )
+  const chosen = only === undefined ? all : [peerNamed(only, all, folder)]
   const running = chosen.filter((peer) => peer.running)
   if (running.length > 0) return namesOf(running)
   const resume = resumeLines(folder, namesOf(chosen))

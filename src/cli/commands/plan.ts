@@ -15,10 +15,11 @@ import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { bytes, count, duration, percent, several } from '../../views/format/format.js'
 import { sharingTexts } from '../../views/format/recipe-text.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
-import type { CommandContext, ExitCode } from '../context.js'
+import type { CommandContext } from '../context.js'
 import { assignmentsFrom, type FromOption, fromOption, warmStartIn } from '../options/from-option.js'
 import { addRowOption } from '../options/row-option.js'
 import { addLayoutOptions, collect } from '../options/run-options.js'
+import { left, right } from '../output/columns.js'
 import { withProgress } from '../output/progress.js'
 import { recipeLines } from '../output/recipe-plan.js'
 
@@ -29,7 +30,7 @@ interface PlanOptions extends FromOption, DataLayout {
   readonly json: boolean
 }
 
-export function addPlan(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
+export function addPlan(program: Command, { io }: CommandContext): void {
   addLayoutOptions(addRowOption(program.command('plan')))
     .argument('<file>', 'swarm file that describes `devices` and `links`')
     .summary('predicts how long a run would take on given devices and links')
@@ -55,7 +56,6 @@ export function addPlan(program: Command, context: CommandContext, exit: (code: 
     .option('--json', 'prints one JSON document and nothing else; example: --json > plan.json', false)
     .addHelpText('after', '\nExample:\n  skein plan peers/two-clusters.yaml --set links.0.bytesPerSecond=1e6')
     .action(async (path: string, options: PlanOptions) => {
-      const { io } = context
       const document = openSwarmFile(path)
       const { onPaper, json, corpus, from = warmStartIn(document, options.set).from } = options
       const set = [
@@ -90,7 +90,6 @@ export function addPlan(program: Command, context: CommandContext, exit: (code: 
         )
         print(plan, planLines(file, plan, columns), assumptions)
       }
-      exit(0)
     })
 }
 
@@ -194,26 +193,14 @@ function needsFacts(
   ]
 }
 
-const number = (title: string, spare: number, text: (choice: Choice) => string): Column<Choice> => ({
-  title,
-  align: 'right',
-  spare,
-  text,
-})
-
 /** A forecast column. Its cell is empty if the devices would not train together, as that forecast is useless. */
 const figure = (title: string, spare: number, text: (forecast: Forecast) => string): Column<Choice> =>
-  number(title, spare, ({ isTogether, forecast }) => (isTogether ? text(forecast) : ''))
+  right(title, ({ isTogether, forecast }) => (isTogether ? text(forecast) : ''), spare)
 
 const columnsOf: readonly Column<Choice>[] = [
-  { title: 'layout', align: 'left', spare: 0, text: ({ layout }) => layout },
-  {
-    title: 'codec',
-    align: 'left',
-    spare: 0,
-    text: ({ codec, isOwn }) => (isOwn ? `${codec} (file)` : codec),
-  },
-  number('H', 0, ({ localSteps, isEnough, isTogether, isOwn }) => {
+  left('layout', ({ layout }) => layout),
+  left('codec', ({ codec, isOwn }) => (isOwn ? `${codec} (file)` : codec)),
+  right('H', ({ localSteps, isEnough, isTogether, isOwn }) => {
     if (isOwn) return String(localSteps)
     if (!isTogether) return 'none'
     return isEnough ? String(localSteps) : `over ${localSteps}`

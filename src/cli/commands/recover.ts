@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
 import { commandLine } from '../command-line.js'
-import type { CommandContext, ExitCode } from '../context.js'
+import type { CommandContext } from '../context.js'
 import { type RecoveryPlan, recover } from '../forced-recovery.js'
 
 interface RecoverOptions {
@@ -10,7 +10,7 @@ interface RecoverOptions {
   readonly force: boolean
 }
 
-export function addRecover(program: Command, { io }: CommandContext, exit: (code: ExitCode) => void): void {
+export function addRecover(program: Command, { io }: CommandContext): void {
   program
     .command('recover')
     .argument('<run-folder>', 'folder of a run, as in runs/trio')
@@ -29,7 +29,6 @@ export function addRecover(program: Command, { io }: CommandContext, exit: (code
       const plan = await recover({ folder, ...options })
       io.stdout.write(`${(force ? doneLines : planLines)(plan).join('\n')}\n`)
       if (!force) throw notForced(folder, options)
-      exit(0)
     })
 }
 

@@ -8,9 +8,9 @@ import type { ParsedOptions } from '../../peer/options/table.js'
 import { isByWebRtc, isLoopbackOnly } from '../../protocol/ports/paths.js'
 import { argumentsFor } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { addListenOptions, addMaxRelay, DEFAULT_MEGABYTES } from '../options/network-options.js'
-import { collect, type RunOptions } from '../options/run-options.js'
-import { onInterrupt } from '../supervisor/interrupts.js'
+import { addListenOptions } from '../options/network-options.js'
+import { collect, positiveNumber, type RunOptions } from '../options/run-options.js'
+import { untilInterrupted } from '../supervisor/interrupts.js'
 
 type ReachOptions = Pick<
   ParsedOptions,
@@ -32,6 +32,8 @@ const LISTENS: readonly string[] = [
 ]
 /** Holds the relay's key, from which its id and its secret follow. */
 const FOLDER = 'runs/relay'
+/** Default limit of a relay, per second. */
+const DEFAULT_MEGABYTES = 10
 
 export function addRelay(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   const command = program
@@ -52,7 +54,13 @@ export function addRelay(program: Command, context: CommandContext, exit: (code:
     )
     .option('--out <dir>', "folder for the relay's key; example: --out /var/lib/skein", FOLDER)
     .action(async () => exit(await relay(context, command.optsWithGlobals<RelayCommandOptions>())))
-  addMaxRelay(addListenOptions(command, { words: LISTENS.join(' and '), port: PORT })).addHelpText(
+  addListenOptions(command, { words: LISTENS.join(' and '), port: PORT }).option(
+    '--max-relay <megabytes>',
+    'limit for relayed traffic in megabytes per second, for all peers together; example: --max-relay 2.5',
+    positiveNumber,
+    DEFAULT_MEGABYTES,
+  )
+  command.addHelpText(
     'after',
     `
 Give its address to peers with --relay, or as \`relays\` in their swarm file. To help peers connect directly, it also
@@ -101,12 +109,9 @@ export function relayFor(
 /** Relays until interrupted. */
 async function relay({ io }: CommandContext, options: RelayCommandOptions): Promise<ExitCode> {
   const { listen, out, maxRelay, verbose } = options
-  const stop = new AbortController()
-  const done = onInterrupt(() => stop.abort())
-  io.whenClosed(() => stop.abort())
-  const { runRelay, MAX_RESERVATIONS: MAX_PLACES } = await import('../../peer/run-relay.js')
   const say = (line: string) => void io.stdout.write(`${line}\n`)
-  try {
+  await untilInterrupted(io, async (stop) => {
+    const { runRelay, MAX_RESERVATIONS: MAX_PLACES } = await import('../../peer/run-relay.js')
     await runRelay(
       {
         folder: out,
@@ -131,10 +136,8 @@ async function relay({ io }: CommandContext, options: RelayCommandOptions): Prom
         },
         counted: ({ peers, places }) => say(`connected: ${peers}; reached through this relay: ${places}`),
       },
-      stop.signal,
+      stop,
     )
-    return 0
-  } finally {
-    done()
-  }
+  })
+  return 0
 }

@@ -2,14 +2,10 @@
 
 import type { Command } from 'commander'
 import { commandLine } from '../command-line.js'
-import type { CommandContext, ExitCode } from '../context.js'
+import type { CommandContext } from '../context.js'
 import { withProgress } from '../output/progress.js'
 
-interface ReportOptions {
-  readonly out?: string
-}
-
-export function addReport(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
+export function addReport(program: Command, { io }: CommandContext): void {
   program
     .command('report')
     .argument(
@@ -28,8 +24,7 @@ export function addReport(program: Command, context: CommandContext, exit: (code
       'after',
       '\nExamples:\n  skein report runs/trio\n  skein report runs/trio runs/trio-2\n  skein report runs/heterogeneity --out report',
     )
-    .action(async (folders: string[], { out }: ReportOptions) => {
-      const { io } = context
+    .action(async (folders: string[], { out }: { out?: string }) => {
       const { writeReport } = await import('../../lab/report/report.js')
       const { readComparison, runsInside } = await import('../../lab/report/comparison.js')
       const { comparisonLines } = await import('../output/comparison-lines.js')
@@ -47,6 +42,5 @@ export function addReport(program: Command, context: CommandContext, exit: (code
         `curves: ${csv}, or ${commandLine(['--logdir', tensorboard], 'tensorboard')}`,
       ]
       io.stdout.write(`${lines.join('\n')}\n`)
-      exit(0)
     })
 }

@@ -10,21 +10,17 @@ import type { PeerStatus, StatusMember } from '../../protocol/ports/status.js'
 import { isTicket, readTicket } from '../../protocol/wire/ticket.js'
 import { ticketLimitsText } from '../../views/format/ticket-text.js'
 import { commandLine } from '../command-line.js'
-import type { CommandContext, ExitCode } from '../context.js'
+import type { CommandContext } from '../context.js'
 import { founderIn, peersOfFolder } from '../local-peers.js'
 import { withProgress } from '../output/progress.js'
 import { awaitStarted } from '../peer-requests.js'
 import { checkRevocable, isVoter } from '../revocation.js'
 
-interface RevokeOptions {
-  readonly reason: string
-}
-
 /** How long to wait for the result. Peers check for requests once a second, and an election takes a few seconds. */
 const PATIENCE_MS = 20_000
 const LOOK_MS = 200
 
-export function addRevoke(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
+export function addRevoke(program: Command, context: CommandContext): void {
   program
     .command('revoke')
     .argument(
@@ -45,7 +41,7 @@ export function addRevoke(program: Command, context: CommandContext, exit: (code
       'after',
       '\nExamples:\n  skein revoke runs/trio attic --reason "stolen laptop"\n  skein revoke runs/trio skein1...',
     )
-    .action(async (folder: string, text: string, { reason }: RevokeOptions) => {
+    .action(async (folder: string, text: string, { reason }: { reason: string }) => {
       const started = await awaitStarted(
         context.io,
         folder,
@@ -69,7 +65,7 @@ export function addRevoke(program: Command, context: CommandContext, exit: (code
           `${name} is revoked from your later runs, and from this one if you resume it: ${reason}\n`,
         )
         await printNewTicket(context, folder, founder.status)
-        return exit(0)
+        return
       }
       const voter = voters.find(({ id }) => id !== who)
       if (voter === undefined) throw noOtherVoter(voters[0])
@@ -78,7 +74,6 @@ export function addRevoke(program: Command, context: CommandContext, exit: (code
       await withProgress(context.io, 'revoking', () => waitUntilRevoked(folder, who, voter))
       context.io.stdout.write(`${name} is revoked: ${reason}\n`)
       await printNewTicket(context, folder, voter)
-      exit(0)
     })
 }
 

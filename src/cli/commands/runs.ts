@@ -9,11 +9,12 @@ import { clean, cut, loss, percent, safeJson } from '../../views/format/format.j
 import { intervalText } from '../../views/format/numbers.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
 import { commandLine } from '../command-line.js'
-import type { CommandContext, ExitCode } from '../context.js'
+import type { CommandContext } from '../context.js'
 import { isRunFolder, runFoldersIn } from '../local-peers.js'
+import { left, right } from '../output/columns.js'
 import { type ListedRun, listedRun } from '../run-listing.js'
 
-export function addRuns(program: Command, { io }: CommandContext, exit: (code: ExitCode) => void): void {
+export function addRuns(program: Command, { io }: CommandContext): void {
   program
     .command('runs')
     .argument('[folder]', 'where to look', '.')
@@ -27,7 +28,6 @@ export function addRuns(program: Command, { io }: CommandContext, exit: (code: E
       const runs = await runsIn(parent)
       const lines = json ? [safeJson(runs)] : linesOf(runs, io.stdout.columns ?? Number.POSITIVE_INFINITY)
       io.stdout.write(`${lines.join('\n')}\n`)
-      exit(0)
     })
 }
 
@@ -66,38 +66,21 @@ const lossText = (run: ListedRun): string =>
     .join(' -> ') || unknown
 
 const columns: readonly Column<ListedRun>[] = [
-  { title: 'run', align: 'left', spare: 0, text: ({ folder }) => clean(folder) },
-  { title: 'state', align: 'left', spare: 0, text: ({ state }) => state },
-  {
-    title: 'model',
-    align: 'left',
-    spare: 3,
-    text: ({ model = unknown }) => cut(clean(model).replace(/.*\//, ''), 28),
-  },
-  { title: 'version', align: 'right', spare: 2, text: ({ version }) => String(version ?? unknown) },
-  {
-    title: 'loss',
-    align: 'right',
-    spare: 0,
-    text: (run) => lossText(run) + measuredAt(run.lossVersion, run),
-  },
-  {
-    title: 'accuracy',
-    align: 'right',
-    spare: 1,
-    text: (run) =>
+  left('run', ({ folder }) => clean(folder)),
+  left('state', ({ state }) => state),
+  left('model', ({ model = unknown }) => cut(clean(model).replace(/.*\//, ''), 28), 3),
+  right('version', ({ version }) => String(version ?? unknown), 2),
+  right('loss', (run) => lossText(run) + measuredAt(run.lossVersion, run)),
+  right(
+    'accuracy',
+    (run) =>
       run.accuracy === undefined ? unknown : percent(run.accuracy) + measuredAt(run.accuracyVersion, run),
-  },
-  {
-    title: '95 % CI',
-    align: 'right',
-    spare: 5,
-    text: ({ exact }) => (exact === undefined ? unknown : `${intervalText(exact)} of ${exact.of}`),
-  },
-  {
-    title: 'updated',
-    align: 'right',
-    spare: 4,
-    text: ({ updated }) => `${span(Date.now() - Date.parse(updated))} ago`,
-  },
+    1,
+  ),
+  right(
+    '95 % CI',
+    ({ exact }) => (exact === undefined ? unknown : `${intervalText(exact)} of ${exact.of}`),
+    5,
+  ),
+  right('updated', ({ updated }) => `${span(Date.now() - Date.parse(updated))} ago`, 4),
 ]

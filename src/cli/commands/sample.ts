@@ -1,15 +1,16 @@
 // `skein sample RUN-FOLDER "prompt"`: prints text from a trained model as it is generated.
 
-import { type Command, InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
 import { openWriter, usualSampling } from '../../peer/checkpoints/generation.js'
 import type { ReadOptions } from '../../peer/checkpoints/trained-model.js'
 import type { Sampling } from '../../protocol/ports/trainer.js'
 import { chat, continueTexts } from '../chat.js'
-import type { CommandContext, ExitCode } from '../context.js'
+import type { CommandContext } from '../context.js'
+import type { Io } from '../io.js'
 import { type CheckpointOption, checkpointOption } from '../options/checkpoint-option.js'
 import { loadModelArgument, MODEL_ARGUMENT_HELP } from '../options/model-argument.js'
-import { addEngineOptions, optionFor, threadsOption, wholeNumber } from '../options/run-options.js'
+import { addEngineOptions, numberIn, optionFor, threadsOption, wholeNumber } from '../options/run-options.js'
 import { warningOn, withProgress } from '../output/progress.js'
 
 interface SampleOptions extends ReadOptions, CheckpointOption, Sampling {
@@ -24,7 +25,7 @@ interface SampleOptions extends ReadOptions, CheckpointOption, Sampling {
 
 const USUAL_PROMPT = 'Once upon a time'
 
-export function addSample(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
+export function addSample(program: Command, { io }: CommandContext): void {
   addEngineOptions(program.command('sample'))
     .argument('<run-folder>', MODEL_ARGUMENT_HELP)
     .argument('[prompt]', `text to continue (default: "${USUAL_PROMPT}")`)
@@ -60,7 +61,7 @@ export function addSample(program: Command, context: CommandContext, exit: (code
     .option(
       '--temperature <t>',
       "0 always picks the likeliest token, 1 samples from the model's own distribution; example: --temperature 0.5",
-      temperature,
+      numberIn('of at least 0', (value) => value >= 0),
       usualSampling.temperature,
     )
     .option(
@@ -71,7 +72,7 @@ export function addSample(program: Command, context: CommandContext, exit: (code
     .option(
       '--top-p <p>',
       'samples only from the smallest set of tokens that together reach this probability; example: --top-p 0.9 (default: all)',
-      share,
+      numberIn('above 0 and at most 1', (value) => value > 0 && value <= 1),
     )
     .option(
       '--seed <n>',
@@ -102,64 +103,27 @@ export function addSample(program: Command, context: CommandContext, exit: (code
         )
       if (options.system !== undefined && !options.chat)
         throw new UserError('usage', '--system only works in conversations', 'add --chat')
-      await write(context, place, prompt ?? options.prompt, options)
-      exit(0)
+      await write(io, place, prompt ?? options.prompt, options)
     })
 }
 
 /** Writes the prompt and the generated text to standard output, token by token. */
-async function write(
-  { io }: CommandContext,
-  place: string,
-  given: string | undefined,
-  options: SampleOptions,
-): Promise<void> {
-  const {
-    chat: isChat,
-    system,
-    eachLine,
-    json,
-    length,
-    seed,
-    temperature,
-    topK,
-    topP,
-    checkpoint,
-    ...engine
-  } = options
+async function write(io: Io, place: string, given: string | undefined, options: SampleOptions) {
+  const { chat: isChat, system, eachLine, json, seed, temperature, topK, topP, checkpoint } = options
+  const { length = usualSampling[isChat ? 'answerLength' : 'length'] } = options
   // The trainer checks this too, but opening an engine takes a second.
   if (given === '')
     throw new UserError('usage', 'the prompt is empty', 'give at least one character to continue')
   const trained = await loadModelArgument(place, checkpoint, io)
   const writer = await withProgress(io, 'choosing the fastest engine', () =>
-    openWriter(trained, engine, warningOn(io)),
+    openWriter(trained, options, warningOn(io)),
   )
   try {
-    const order = {
-      seed,
-      temperature,
-      topK,
-      topP,
-      length: length ?? usualSampling[isChat ? 'answerLength' : 'length'],
-    }
-    const session = { ...writer, order, system, eachLine, json }
+    const session = { ...writer, order: { seed, temperature, topK, topP, length }, system, eachLine, json }
     await (isChat
       ? chat(io, session, given)
       : continueTexts(io, session, eachLine ? undefined : (given ?? USUAL_PROMPT)))
   } finally {
     await writer.close()
   }
-}
-
-function temperature(text: string): number {
-  const value = Number(text)
-  if (text.trim() === '' || !Number.isFinite(value) || value < 0)
-    throw new InvalidArgumentError('Expected a number of at least 0.')
-  return value
-}
-
-function share(text: string): number {
-  const value = Number(text)
-  if (!(value > 0 && value <= 1)) throw new InvalidArgumentError('Expected a number above 0 and at most 1.')
-  return value
 }

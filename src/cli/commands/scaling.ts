@@ -14,13 +14,10 @@ import {
 } from '../../lab/experiments/scaling.js'
 import { bytes, clean, count, loss, percent } from '../../views/format/format.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
-import type { CommandContext, ExitCode } from '../context.js'
+import type { CommandContext } from '../context.js'
+import { left, right } from '../output/columns.js'
 
-interface ScalingOptions {
-  readonly json: boolean
-}
-
-export function addScaling(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
+export function addScaling(program: Command, context: CommandContext): void {
   program
     .command('scaling')
     .argument('<folder>', 'folder of `skein lab`, as in runs/scaling')
@@ -33,7 +30,7 @@ export function addScaling(program: Command, context: CommandContext, exit: (cod
       'after',
       '\nExample:\n  skein lab peers/scaling.yaml --quick\n  skein scaling runs/scaling-quick',
     )
-    .action(async (folder: string, { json }: ScalingOptions) => {
+    .action(async (folder: string, { json }: { json: boolean }) => {
       const scaling = scalingOf(pointsOf(await rowsIn(folder)))
       if (scaling.laws.length === 0)
         throw new UserError(
@@ -43,7 +40,6 @@ export function addScaling(program: Command, context: CommandContext, exit: (cod
         )
       const { stdout } = context.io
       stdout.write(`${json ? JSON.stringify(scaling) : lines(scaling, stdout.columns)}\n`)
-      exit(0)
     })
 }
 
@@ -93,47 +89,34 @@ function floorLines({ value, error, errorWithout }: LossFloor): readonly string[
       ]
 }
 
-const words = <Line>(title: string, text: (line: Line) => string): Column<Line> => ({
-  title,
-  align: 'left',
-  spare: 0,
-  text,
-})
-const number = <Line>(title: string, text: (line: Line) => string, spare = 0): Column<Line> => ({
-  title,
-  align: 'right',
-  spare,
-  text,
-})
-
 const symbols: Readonly<Record<Law['by'], string>> = { size: 'N', tokens: 'D', compute: 'C' }
 
-const methodColumn = words<Pick<Law, 'method'>>('method', ({ method = '' }) => clean(method))
+const methodColumn = left<Pick<Law, 'method'>>('method', ({ method = '' }) => clean(method))
 
 const lawColumns: readonly Column<Law>[] = [
-  number('clusters', ({ clusters }) => String(clusters)),
-  words('with', ({ at }) => {
+  right('clusters', ({ clusters }) => String(clusters)),
+  left('with', ({ at }) => {
     if (at === null) return 'best size for each budget'
     return 'tokens' in at ? `D = ${count(at.tokens)}` : `N = ${count(at.size)}`
   }),
-  words('loss', ({ by, law: { floor, factor, exponent } }) => {
+  left('loss', ({ by, law: { floor, factor, exponent } }) => {
     const power = `${factor.toPrecision(4)} ${symbols[by]}^${exponent.toFixed(4)}`
     return floor === 0 ? power : `${loss(floor)} + ${power}`
   }),
-  number('largest, predicted', ({ heldOut }) => (heldOut === null ? '' : loss(heldOut.predicted)), 1),
-  number('measured', ({ heldOut }) => (heldOut === null ? '' : loss(heldOut.measured)), 1),
+  right('largest, predicted', ({ heldOut }) => (heldOut === null ? '' : loss(heldOut.predicted)), 1),
+  right('measured', ({ heldOut }) => (heldOut === null ? '' : loss(heldOut.measured)), 1),
 ]
 
 const worthColumns: readonly Column<ClusterBenefit>[] = [
-  number('clusters', ({ clusters }) => String(clusters)),
-  number('N', ({ size }) => count(size)),
-  number('D', ({ tokens }) => count(tokens)),
-  number('loss', (worth) => loss(worth.loss), 2),
-  number('efficiency', ({ efficiency }) => percent(efficiency)),
-  number('worth', ({ worth }) => `${worth.toFixed(2)} clusters`),
-  number('exchange under', ({ exchangeSteps }) =>
+  right('clusters', ({ clusters }) => String(clusters)),
+  right('N', ({ size }) => count(size)),
+  right('D', ({ tokens }) => count(tokens)),
+  right('loss', (worth) => loss(worth.loss), 2),
+  right('efficiency', ({ efficiency }) => percent(efficiency)),
+  right('worth', ({ worth }) => `${worth.toFixed(2)} clusters`),
+  right('exchange under', ({ exchangeSteps }) =>
     exchangeSteps > 0 ? `${exchangeSteps.toFixed(1)} steps` : 'never pays off',
   ),
-  number('ring', ({ bytesPerStep }) => (bytesPerStep === null ? '' : bytes(bytesPerStep.ring)), 1),
-  number('leader', ({ bytesPerStep }) => (bytesPerStep === null ? '' : bytes(bytesPerStep.leader)), 1),
+  right('ring', ({ bytesPerStep }) => (bytesPerStep === null ? '' : bytes(bytesPerStep.ring)), 1),
+  right('leader', ({ bytesPerStep }) => (bytesPerStep === null ? '' : bytes(bytesPerStep.leader)), 1),
 ]

@@ -4,7 +4,8 @@ import { UserError } from '../../base/user-error.js'
 import { readPsk } from '../../peer/options/psk.js'
 import { laterRun } from '../../peer/store/run-folder.js'
 import { isTicket } from '../../protocol/wire/ticket.js'
-import type { CommandContext, ExitCode } from '../context.js'
+import type { CommandContext } from '../context.js'
+import type { Io } from '../io.js'
 import { awaitStart, peersOfFolder } from '../local-peers.js'
 import { expandTicketFile, readTarget } from '../options/targets.js'
 import { type Overview, overviewOf, type ReportedStatus, withRounds } from '../output/overview.js'
@@ -17,7 +18,7 @@ interface StatusOptions {
   readonly psk?: string
 }
 
-export function addStatus(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
+export function addStatus(program: Command, { io }: CommandContext): void {
   program
     .command('status')
     .argument('<run-folder-or-address>', 'folder of a run, multiaddr of one of its peers, or a ticket')
@@ -32,21 +33,18 @@ export function addStatus(program: Command, context: CommandContext, exit: (code
       '\nExamples:\n  skein status runs/trio\n  skein status skein1...\n  skein status /ip4/192.168.0.7/tcp/4001 --json',
     )
     .action(async (place: string, { json, psk }: StatusOptions) => {
-      const { io } = context
-      const overview = await overviewAt(context, expandTicketFile(place), psk)
+      const overview = await overviewAt(io, expandTicketFile(place), psk)
       const later = laterRun(place)
       const hint = later === null ? [] : [`a later run of this name is in ${later}`]
       const text = () => [...statusLines(overview, io.stdout.columns ?? 100), ...hint].join('\n')
       io.stdout.write(`${json ? JSON.stringify(overview, null, 2) : text()}\n`)
-      exit(0)
     })
 }
 
-async function overviewAt({ io }: CommandContext, place: string, key: string | undefined): Promise<Overview> {
-  const now = () => new Date()
+async function overviewAt(io: Io, place: string, key: string | undefined): Promise<Overview> {
   if (!isTicket(place) && !looksLikeAddress(place)) {
     const told = await toldByFolder(place)
-    const overview = withRounds(overviewOf(place, told, now()), stateInHistory(place))
+    const overview = withRounds(overviewOf(place, told, new Date()), stateInHistory(place))
     if (overview.finished !== null || overview.peers.some(({ up }) => up)) return overview
     // The peers may have written their last status before they knew that the run was over.
     return { ...overview, finished: await endOfRun(place) }
@@ -55,7 +53,7 @@ async function overviewAt({ io }: CommandContext, place: string, key: string | u
   const psk = readPsk(key)
   const { queryStatus } = await import('../../peer/status/query-status.js')
   const status = await withProgress(io, 'asking', () => queryStatus({ ...target, psk }))
-  return overviewOf(status.name, [{ status, running: true }], now())
+  return overviewOf(status.name, [{ status, running: true }], new Date())
 }
 
 /** Whether the text is a multiaddr. An absolute path begins with a slash too, so this checks the protocol name. */

@@ -7,13 +7,13 @@ import { readStopRunAnswer, type StopRunAnswer } from '../../peer/status/stop-re
 import { type PeerPaths, peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import { cleanLines } from '../../views/format/format.js'
 import { commandLine } from '../command-line.js'
-import type { CommandContext, ExitCode } from '../context.js'
+import type { CommandContext } from '../context.js'
 import { loadHostRecords, stopLeftovers, unreachedError, waitForHosts } from '../hosts/host-records.js'
 import { awaitStart, isStarting, type LocalPeerFolder, peerNames, peersOfFolder } from '../local-peers.js'
 import { withProgress } from '../output/progress.js'
 import { awaitExit, awaitPeers, endStay, resumeLines, setRequest } from '../peer-requests.js'
 
-export function addStop(program: Command, { io }: CommandContext, exit: (code: ExitCode) => void): void {
+export function addStop(program: Command, { io }: CommandContext): void {
   program
     .command('stop')
     .argument('<run-folder>', 'folder of the run, as listed by `skein runs`')
@@ -30,7 +30,6 @@ export function addStop(program: Command, { io }: CommandContext, exit: (code: E
     .action(async (folder: string, { everywhere }: { everywhere: boolean }) => {
       const text = await withProgress(io, 'saving and stopping', () => stop(folder, everywhere))
       io.stdout.write(`${cleanLines(text)}\n`)
-      exit(0)
     })
 }
 

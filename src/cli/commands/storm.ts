@@ -6,12 +6,11 @@ import type { Replay } from '../../lab/simulator/storms/replay.js'
 import type { StormResult } from '../../lab/simulator/storms/storm.js'
 import type { StormsResult } from '../../lab/simulator/storms/storm-pool.js'
 import { clean, cleanLines, count, duration } from '../../views/format/format.js'
-import type { Screen } from '../../views/terminal/screen.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import type { Io } from '../io.js'
 import { wholeNumber } from '../options/run-options.js'
 import { ProgressLine } from '../output/progress-line.js'
-import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
+import { INTERRUPTED, untilInterrupted } from '../supervisor/interrupts.js'
 
 interface StormOptions {
   readonly seeds: number
@@ -50,26 +49,15 @@ export function addStorm(program: Command, { io }: CommandContext, exit: (code: 
 }
 
 async function runStorms(io: Io, { seeds, from, json, transcript }: StormOptions): Promise<ExitCode> {
-  const abort = new AbortController()
-  const stopListening = onInterrupt(() => abort.abort())
-  io.whenClosed(() => abort.abort())
-  const progress = new StormProgress(json ? null : io.stderr, from, seeds)
+  const line = new ProgressLine(json ? null : io.stderr)
   const began = performance.now()
-  let result: StormsResult
-  try {
+  const onResult = progressOn(line, seeds)
+  const { result, interrupted } = await untilInterrupted(io, async (signal) => {
+    if (line.isLive) line.draw(`0 of ${seeds} storms`)
+    else line.print(`${seeds} storms from seed ${from}`)
     const { storms } = await import('../../lab/simulator/storms/storm-pool.js')
-    const threads = availableCores()
-    result = await storms({
-      first: from,
-      count: seeds,
-      threads,
-      onResult: progress.over,
-      signal: abort.signal,
-    })
-  } finally {
-    progress.close()
-    stopListening()
-  }
+    return storms({ first: from, count: seeds, threads: availableCores(), onResult, signal })
+  }).finally(() => line.clear())
   const { broken, events, virtualSeconds } = result
   if (json) io.stdout.write(`${JSON.stringify({ seeds: result.seeds, events, virtualSeconds, broken })}\n`)
   else {
@@ -79,7 +67,7 @@ async function runStorms(io: Io, { seeds, from, json, transcript }: StormOptions
       for (const { seed } of broken.slice(0, maxShown)) io.stdout.write(await brokenStorm(seed, transcript))
   }
   if (broken.length > 0) return BROKEN
-  return abort.signal.aborted ? INTERRUPTED : 0
+  return interrupted ? INTERRUPTED : 0
 }
 
 function summary({ seeds, events, virtualSeconds, coverage, broken }: StormsResult, ms: number): string {
@@ -118,34 +106,15 @@ async function replayOf(seed: number): Promise<Replay> {
   return replay(seed)
 }
 
-/** Shows the progress of `skein storm`: a bar with the time left on a terminal, otherwise a line at the beginning. */
-class StormProgress {
-  readonly #line: ProgressLine
-  readonly #began = performance.now()
-  #done = 0
-  #broken = 0
-
-  /** @param screen null to print nothing */
-  constructor(
-    screen: Screen | null,
-    first: number,
-    private readonly seeds: number,
-  ) {
-    this.#line = new ProgressLine(screen)
-    if (this.#line.isLive) this.#line.draw(`0 of ${seeds} storms`)
-    else screen?.write(`${seeds} storms from seed ${first}\n`)
-  }
-
-  readonly over = ({ broken }: StormResult): void => {
-    this.#done++
-    if (broken !== null) this.#broken++
-    const share = this.#done / this.seeds
-    const bad = this.#broken === 0 ? '' : `, ${this.#broken} broken`
-    const leftMs = ((performance.now() - this.#began) / share) * (1 - share)
-    this.#line.bar(`${this.#done} of ${this.seeds} storms${bad}`, share, leftMs)
-  }
-
-  close(): void {
-    this.#line.clear()
+/** Returns a function that counts a finished storm, and redraws the bar with the time left. */
+function progressOn(line: ProgressLine, seeds: number): (result: StormResult) => void {
+  const began = performance.now()
+  let [done, broken] = [0, 0]
+  return (result) => {
+    done++
+    if (result.broken !== null) broken++
+    const share = done / seeds
+    const leftMs = ((performance.now() - began) / share) * (1 - share)
+    line.bar(`${done} of ${seeds} storms${broken === 0 ? '' : `, ${broken} broken`}`, share, leftMs)
   }
 }

@@ -2,6 +2,7 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { UserError } from '../../base/user-error.js'
+import { loadGenesis } from '../../peer/join/founding.js'
 import type { AskedLimits } from '../../peer/join/issue-ticket.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import { isForBrowsers, isLanOnly, isLoopbackOnly } from '../../protocol/ports/paths.js'
@@ -9,9 +10,9 @@ import { readTicket } from '../../protocol/wire/ticket.js'
 import { ipv6Hint } from '../../views/format/join-hints.js'
 import { ticketLimitsText } from '../../views/format/ticket-text.js'
 import { commandLine } from '../command-line.js'
-import type { CommandContext, ExitCode } from '../context.js'
+import type { CommandContext } from '../context.js'
 import { resumeArguments } from '../launch/resume-command.js'
-import { founderIn, type LocalPeerFolder } from '../local-peers.js'
+import { founderIn, peerNamed } from '../local-peers.js'
 import { wholeNumber } from '../options/run-options.js'
 import { awaitStarted } from '../peer-requests.js'
 import { linksOfFolder } from '../supervisor/live-page.js'
@@ -29,7 +30,7 @@ interface TicketOptions {
   readonly json: boolean
 }
 
-export function addTicket(program: Command, { io }: CommandContext, exit: (code: ExitCode) => void): void {
+export function addTicket(program: Command, { io }: CommandContext): void {
   program
     .command('ticket')
     .argument('<run-folder>', 'folder of a run that this machine takes part in, as in runs/trio')
@@ -92,15 +93,17 @@ export function addTicket(program: Command, { io }: CommandContext, exit: (code:
       // Only the founder signs for a group, and nobody knows which peer that is before it has started.
       const peers = await awaitStarted(io, folder, (peer) => (name ? peer.name === name : !options.group))
       const founder = options.group && (await founderIn(folder))
-      const peer = signer(peers, folder, name ?? founder?.name)
+      const signer = name ?? founder?.name
+      // A running peer is preferred, as it can be reached.
+      const peer =
+        signer === undefined
+          ? (peers.find(({ running }) => running) ?? peers[0])
+          : peerNamed(signer, peers, folder)
       const all = peer.status?.addresses ?? []
       if (all.length === 0) throw unreachable(peer.name, folder)
       const addresses = isLink ? all.filter(isForBrowsers) : all
       if (addresses.length === 0) throw noLink(folder, peer.name)
-      const [{ issueTicket }, { loadGenesis }] = await Promise.all([
-        import('../../peer/join/issue-ticket.js'),
-        import('../../peer/join/founding.js'),
-      ])
+      const { issueTicket } = await import('../../peer/join/issue-ticket.js')
       const isOpen = (await loadGenesis(runPaths(folder).genesis))?.run.membership === 'open'
       const limits = isLink && !isOpen ? { ...limitsIn(options), ...forBrowsers } : limitsIn(options)
       const until = Number.isFinite(expires) ? Date.now() + expires : null
@@ -132,7 +135,6 @@ export function addTicket(program: Command, { io }: CommandContext, exit: (code:
         io.stderr.write(
           `it also opens the runs that you start with ${commandLine(['up', '--offer', folder])}, and their datasets; to use it: skein join TICKET --stay\n`,
         )
-      exit(0)
     })
 }
 
@@ -145,22 +147,6 @@ function limitsIn({ role, invites, uses, site }: TicketOptions): AskedLimits | u
     ...(uses !== undefined && { uses }),
     ...(site && { site }),
   }
-}
-
-/** Prefers a running peer, as it can be reached. */
-function signer(
-  peers: readonly LocalPeerFolder[],
-  folder: string,
-  name: string | undefined,
-): LocalPeerFolder {
-  if (name === undefined) return peers.find(({ running }) => running) ?? peers[0]
-  const named = peers.find((peer) => peer.name === name)
-  if (named !== undefined) return named
-  throw new UserError(
-    'usage',
-    `${folder} has no peer named ${name}`,
-    `choose one of ${peers.map((peer) => peer.name).join(', ')}`,
-  )
 }
 
 const onlyThisMachine = (name: string): string =>

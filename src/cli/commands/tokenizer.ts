@@ -74,14 +74,10 @@ export function addTokenizer(program: Command, { io }: CommandContext): void {
 }
 
 async function train(text: CollectedText, vocabulary: number, progress: OnProgress): Promise<Tokenizer> {
-  const [{ trainBpe }, { RankedBpe }] = await Promise.all([
-    import('../../data/tokenizers/train.js'),
-    import('../../data/tokenizers/ranked-bpe.js'),
-  ])
-  return new RankedBpe(
-    'trained',
-    await trainBpe(textsOf(text), vocabulary, (tokens) => progress(tokens / vocabulary)),
-  )
+  const { trainBpe } = await import('../../data/tokenizers/train.js')
+  const { RankedBpe } = await import('../../data/tokenizers/ranked-bpe.js')
+  const ranks = await trainBpe(textsOf(text), vocabulary, (tokens) => progress(tokens / vocabulary))
+  return new RankedBpe('trained', ranks)
 }
 
 function* textsOf({ text, isMarked = false }: CollectedText): Generator<string> {

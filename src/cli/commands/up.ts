@@ -40,7 +40,6 @@ import { Display } from '../supervisor/display.js'
 import { FaultyRun } from '../supervisor/faulty-run.js'
 import { ASKED_TO_STOP, INTERRUPTED, onInterrupt, STOPPING } from '../supervisor/interrupts.js'
 import { linkNote, openPage } from '../supervisor/live-page.js'
-import { afterRunCommands } from '../supervisor/next-commands.js'
 import { withPreviousEvents } from '../supervisor/previous-events.js'
 import { Supervisor, type SwarmEnd } from '../supervisor/supervisor.js'
 
@@ -149,15 +148,10 @@ async function up(context: CommandContext, command: Command, plan: LaunchPlan): 
   const unseen = unseenSwarm(known)
   const state = options.resume ? await withPreviousEvents(unseen, folder) : unseen
   const listen = here.listen.length > 0 ? here.listen : swarm.peers.flatMap((peer) => peer.listen)
-  const page = await openPage(context.io, { ...options, listen, warmStart: swarm.run.warmStart }, folder)
+  const page = await openPage(io, { ...options, listen, warmStart: swarm.run.warmStart }, folder)
   const withColumns = options.resume ? undefined : commandWithColumns(command)
-  const display = await Display.open(
-    context.io,
-    { ...options, withColumns, followed: options.follow ? local : [] },
-    folder,
-    state,
-    page,
-  )
+  const followed = options.follow ? local : []
+  const display = await Display.open(io, { ...options, withColumns, followed }, folder, state, page)
   let saved = options
   await hosts?.open(folder, display, (names, list) => {
     saved = { ...options, hosts: [list] }
@@ -196,11 +190,11 @@ async function up(context: CommandContext, command: Command, plan: LaunchPlan): 
   if (!kept && !options.resume) discardUnstarted(folder)
   const verdict = (await faulty?.end()) ?? null
   try {
-    const code = await report(end, display, folder, toResume(kept))
+    const code = await report(end, display, toResume(kept))
     return verdict === null || verdict.kept ? code : PROMISE_BROKEN
   } finally {
     // With --json, standard output is reserved for records.
-    const out = options.json ? context.io.stderr : context.io.stdout
+    const out = options.json ? io.stderr : io.stdout
     if (verdict !== null) out.write(`\n${verdict.lines.join('\n')}\n`)
   }
 }
@@ -298,15 +292,13 @@ async function supervised(
   }
 }
 
-async function report(end: SwarmEnd, display: Display, folder: string, resume: string): Promise<ExitCode> {
+async function report(end: SwarmEnd, display: Display, resume: string): Promise<ExitCode> {
   switch (end.kind) {
     case 'finished':
-      display.summarize(folder, afterRunCommands(folder, display), {
-        ended: end.reason,
-      })
+      display.summarize(display.afterRun, { ended: end.reason })
       return 0
     case 'stopped':
-      display.summarize(folder, [resume])
+      display.summarize([resume])
       return INTERRUPTED
     case 'failed':
       display.close(end.error)

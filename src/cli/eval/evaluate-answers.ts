@@ -132,7 +132,7 @@ async function generate(
   for (const problem of problems) warningOn(io)(`Not answered: ${problem}.`)
   const interrupted = () => {
     io.stderr.write('\nThe answers so far are saved, and the same command continues from there.\n')
-    // `process.exit` would abort the engine's thread in the middle of a pass.
+    // `process.exit` would wait for the engine to finish its pass.
     process.kill(process.pid, 'SIGINT')
   }
   process.once('SIGINT', interrupted)

@@ -8,7 +8,8 @@ import {
 } from '../../lab/scoring/results-text.js'
 import type { Example, Results } from '../../lab/scoring/scoreboard.js'
 import { clean, cut } from '../../views/format/format.js'
-import { type Column, tableLines } from '../../views/terminal/table.js'
+import { tableLines } from '../../views/terminal/table.js'
+import { left, right } from '../output/columns.js'
 
 const shown = { confusions: 5, examples: 2 }
 const USUAL_COLUMNS = 120
@@ -17,13 +18,8 @@ const USUAL_COLUMNS = 120
 export function resultLines(results: Results, next: readonly string[], columns?: number): string[] {
   const { models, examples } = results
   const table = scoreColumns(results)
-  const layout = table.map(
-    ({ title, cells, isWords }): Column<number> => ({
-      title,
-      align: isWords ? 'left' : 'right',
-      spare: 0,
-      text: (at) => cut(cells[at], 40),
-    }),
+  const layout = table.map(({ title, cells, isWords }) =>
+    (isWords ? left : right)(title, (at: number) => cut(cells[at], 40)),
   )
   const titled = (title: string, lines: readonly string[]) =>
     lines.length === 0

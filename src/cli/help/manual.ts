@@ -9,45 +9,27 @@ const pathOf = (file: string): string => fileURLToPath(new URL(file, packageRoot
 export const withRealPaths = (message: string): string =>
   shippedFiles.reduce((text, file) => text.replaceAll(shipped(file), () => pathOf(file)), message)
 
-/** The pages that explain each command. */
-const pagesOfCommands: Readonly<Record<string, readonly ShippedFile[]>> = {
-  up: [
-    'docs/swarms.md',
-    'docs/fine-tuning.md',
-    'docs/clusters.md',
-    'docs/private.md',
-    'docs/pytorch.md',
-    'docs/operating.md',
-  ],
-  example: ['docs/tutorial.md'],
-  peer: ['docs/swarms.md'],
-  join: ['docs/friends.md', 'docs/groups.md', 'docs/pytorch.md'],
-  ticket: ['docs/friends.md', 'docs/groups.md'],
-  revoke: ['docs/friends.md'],
-  relay: ['docs/friends.md'],
-  runs: ['docs/operating.md'],
-  stop: ['docs/operating.md'],
-  pause: ['docs/operating.md'],
-  continue: ['docs/operating.md'],
-  status: ['docs/operating.md'],
-  data: ['docs/data.md'],
-  doctor: ['docs/hardware.md'],
-  install: ['docs/hardware.md'],
-  recover: ['docs/operating.md'],
-  sample: ['docs/models.md'],
-  export: ['docs/models.md'],
-  eval: ['docs/models.md'],
-  tokenizer: ['docs/data.md'],
-  report: ['docs/comparing.md'],
-  plan: ['docs/experiments.md'],
-  scaling: ['docs/experiments.md'],
-  bench: ['docs/measurements.md'],
-  lab: ['docs/experiments.md'],
-  storm: ['docs/experiments.md'],
+/** The commands that each page explains. A command's help lists its pages in this order. */
+const commandsOfPages: Partial<Record<ShippedFile, readonly string[]>> = {
+  'docs/tutorial.md': ['example'],
+  'docs/swarms.md': ['up', 'peer'],
+  'docs/fine-tuning.md': ['up'],
+  'docs/clusters.md': ['up'],
+  'docs/private.md': ['up'],
+  'docs/friends.md': ['join', 'ticket', 'revoke', 'relay'],
+  'docs/groups.md': ['join', 'ticket'],
+  'docs/pytorch.md': ['up', 'join'],
+  'docs/operating.md': ['up', 'runs', 'stop', 'pause', 'continue', 'status', 'recover'],
+  'docs/data.md': ['data', 'tokenizer'],
+  'docs/hardware.md': ['doctor', 'install'],
+  'docs/models.md': ['sample', 'export', 'eval'],
+  'docs/comparing.md': ['report'],
+  'docs/experiments.md': ['plan', 'scaling', 'lab', 'storm'],
+  'docs/measurements.md': ['bench'],
 }
 
 /** The end of a help text: the pages of the command, or the manual's folder if it has none. */
-export function manualHelp(command: string | undefined): string {
-  const pages = pagesOfCommands[command ?? ''] ?? ['docs']
-  return ['\nManual:', ...pages.map(pathOf)].join('\n  ')
+export function manualHelp(command = ''): string {
+  const pages = Object.entries(commandsOfPages).flatMap(([page, all]) => (all.includes(command) ? page : []))
+  return ['\nManual:', ...(pages.length > 0 ? pages : ['docs']).map(pathOf)].join('\n  ')
 }

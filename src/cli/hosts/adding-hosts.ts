@@ -3,7 +3,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { type ErrorKind, UserError } from '../../base/user-error.js'
+import { UserError } from '../../base/user-error.js'
 import { replaceFile } from '../../peer/status/replace-file.js'
 import { onRequest } from '../../peer/status/stop-requests.js'
 import { lockFolder, lockHolder } from '../../peer/store/folder-lock.js'
@@ -12,7 +12,7 @@ import { commandLine } from '../command-line.js'
 import type { Io } from '../io.js'
 import { peerNames } from '../local-peers.js'
 import { withProgress } from '../output/progress.js'
-import { failedMessage } from '../supervisor/child-channel.js'
+import { type Failure, failedMessage } from '../supervisor/child-channel.js'
 import { isHosting } from './host-records.js'
 
 export interface Answer {
@@ -78,12 +78,7 @@ async function requestHosts(folder: string, list: string): Promise<Answer> {
       if (polls % 10 === 0 && existsSync(request)) replaceFile(request, list)
       await setTimeout(POLL_MS)
     }
-    const {
-      text,
-      error,
-    }: { text: string; error?: Pick<UserError, 'message' | 'remedy'> & { kind: ErrorKind } } = JSON.parse(
-      readFileSync(answer, 'utf8'),
-    )
+    const { text, error }: { text: string; error?: Failure } = JSON.parse(readFileSync(answer, 'utf8'))
     return { text, error: error ? new UserError(error.kind, error.message, error.remedy) : null }
   } finally {
     for (const path of [request, answer]) rmSync(path, { force: true })

@@ -3,6 +3,7 @@
 import { UserError } from '../../base/user-error.js'
 import { clean } from '../../views/format/format.js'
 import { tableLines } from '../../views/terminal/table.js'
+import { left } from '../output/columns.js'
 import type { HostCheck } from './checks.js'
 import { labelOf } from './host-list.js'
 
@@ -41,12 +42,7 @@ export function checkTable(
   }
   const columns = Object.entries(cells)
     .filter(([, cell]) => checks.some(cell))
-    .map(([title, cell]) => ({
-      title,
-      align: 'left' as const,
-      spare: 0,
-      text: (check: HostCheck) => clean(cell(check) ?? '-'),
-    }))
+    .map(([title, cell]) => left(title, (check: HostCheck) => clean(cell(check) ?? '-')))
   const warnings = checks.flatMap(({ host, problem, findings: { warning } = {} }) =>
     warning && !problem ? clean(`warning: ${labelOf(host)}: ${warning.what}; ${warning.remedy}`) : [],
   )

@@ -4,6 +4,7 @@ import { createReadStream, readFileSync, statSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
+import pLimit, { type LimitFunction } from 'p-limit'
 import { packageRoot } from '../../base/node/package-root.js'
 import { packageVersion } from '../../base/node/program-version.js'
 import { UserError } from '../../base/user-error.js'
@@ -27,8 +28,8 @@ const BATCH_BYTES = 2 ** 21
 export class Connector {
   readonly #digest = readFileSync(new URL('dist/bin/digest', packageRoot), 'utf8')
   readonly #open = new Set<SshConnection>()
-  readonly #queues = new Map<string, Promise<unknown>>()
-  #logins = 0
+  readonly #logins = pLimit(PARALLEL_LOGINS)
+  readonly #caches = new Map<string, LimitFunction>()
   #isClosed = false
 
   /** @param copying called when the package begins to be copied to a host */
@@ -36,7 +37,7 @@ export class Connector {
 
   /** @throws UserError that says what is wrong with the host */
   async connect(host: Host): Promise<Agent> {
-    const ssh = await this.#inTurn(`login ${this.#logins++ % PARALLEL_LOGINS}`, async () => {
+    const ssh = await this.#logins(async () => {
       if (this.#isClosed) throw new UserError('network', 'the command is ending', 'run it again')
       for (const one of this.#open) if (!one.isOpen) this.#open.delete(one)
       const opened = new SshConnection(host)
@@ -63,7 +64,8 @@ export class Connector {
     const copy = `${packageVersion()}-${this.#digest.slice(0, 8)}-${system}${system === ownSystem ? '' : '-portable'}`
     const find = () => ssh.call('find', this.#digest, copy)
     // Hosts with a shared home take turns, so only the first of them gets a copy.
-    const isCopied = await this.#inTurn(`cache ${cacheId}`, async () => {
+    const inTurn = this.#caches.getOrInsert(cacheId, pLimit(1))
+    const isCopied = await inTurn(async () => {
       if ((await find()) !== null) return false
       this.copying(labelOf(host))
       await sendPackage(ssh, system)
@@ -83,13 +85,6 @@ export class Connector {
       .catch((error) => Promise.reject(ssh.isOpen ? damaged(error.message) : error))
     const source = isCopied ? 'copied' : found.isCopy ? 'cached' : 'installed'
     return { system, source }
-  }
-
-  /** Runs a task after the earlier ones of its queue, however they end. */
-  #inTurn<Result>(queue: string, task: () => Promise<Result>): Promise<Result> {
-    const result = (this.#queues.get(queue) ?? Promise.resolve()).then(task, task)
-    this.#queues.set(queue, result)
-    return result
   }
 }
 

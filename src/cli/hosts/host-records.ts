@@ -74,8 +74,7 @@ export const isHosting = async (folder: string): Promise<boolean> =>
   (await lockHolder(lockIn(folder))) !== null
 
 /** Waits for a `skein up` that is stopping its hosts. @returns a function that releases the lock */
-export const waitForHosts = (folder: string): Promise<() => Promise<void>> =>
-  waitForLock(lockIn(folder), new AbortController().signal)
+export const waitForHosts = (folder: string): Promise<() => Promise<void>> => waitForLock(lockIn(folder))
 
 /**
  * Stops the peers that `skein up` has left behind, because it was killed or could not reach them.

@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
+import pLimit from 'p-limit'
 import { UserError } from '../../base/user-error.js'
 import { TICKET_MS } from '../../peer/join/startup-tickets.js'
 import { teamKeyIn } from '../../peer/join/team-key.js'
@@ -13,10 +14,10 @@ import type { EventRecord } from '../../protocol/core/reports.js'
 import { isLoopbackOnly } from '../../protocol/ports/paths.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { readTicket } from '../../protocol/wire/ticket.js'
-import { cleanLines } from '../../views/format/format.js'
 import type { Io } from '../io.js'
 import { peerNames } from '../local-peers.js'
 import type { RunOptions } from '../options/run-options.js'
+import { noteOn } from '../output/progress.js'
 import type { Child, ChildListener } from '../supervisor/child-process.js'
 import type { Display } from '../supervisor/display.js'
 import { ageMs } from '../supervisor/previous-events.js'
@@ -71,7 +72,7 @@ export class HostedRun {
   readonly #finished = new Set<string>()
   readonly #closing = new AbortController()
   /** Hosts are added in turn, so that they get different peers. */
-  #adding: Promise<unknown> = Promise.resolve()
+  readonly #inTurn = pLimit(1)
   #session: Session | null = null
   #ticket = ''
   #founderPort = 0
@@ -107,7 +108,7 @@ export class HostedRun {
     const { connector, ...plan } = await planHosts(io, swarm, options, earlier)
     const run = new HostedRun(connector, swarm, options, earlier.onHosts)
     run.#adopt(plan)
-    const tell = (text: string) => void io.stderr.write(`${cleanLines(text)}\n`)
+    const tell = noteOn(io)
     const error = checkError(plan.checks)
     if (error !== null && folder === null && !run.#canBeginWithout(plan)) {
       connector.close()
@@ -145,15 +146,8 @@ export class HostedRun {
   async #welcomeHosts(): Promise<void> {
     const { folder, display } = this.#session!
     const { signal } = this.#closing
-    const inTurn = (hosts: () => readonly Host[]) => {
-      const answer = this.#adding.then(() => this.#add(hosts()))
-      this.#adding = answer.catch(() => {})
-      return answer
-    }
-    signal.addEventListener(
-      'abort',
-      onHostsRequest(folder, (list) => inTurn(() => parseHosts(list))),
-    )
+    const unwatch = onHostsRequest(folder, (list) => this.#inTurn(() => this.#add(parseHosts(list))))
+    signal.addEventListener('abort', unwatch)
     const missing = () =>
       [...this.#checks.values()].flatMap(({ host, problem, isJumpHost }) =>
         problem?.kind === 'network' && !isJumpHost ? host : [],
@@ -161,8 +155,9 @@ export class HostedRun {
     for (let pauseMs = RETRY_MS.first; ; pauseMs = Math.min(RETRY_MS.most, 2 * pauseMs)) {
       await setTimeout(pauseMs, undefined, { signal }).catch(() => {})
       if (signal.aborted) return
-      if (missing().length > 0)
-        await inTurn(missing).catch(({ message }: Error) => display.note(`could not add a host: ${message}`))
+      if (missing().length === 0) continue
+      const adding = this.#inTurn(() => this.#add(missing()))
+      await adding.catch(({ message }: Error) => display.note(`could not add a host: ${message}`))
     }
   }
 
@@ -261,25 +256,14 @@ export class HostedRun {
     const history = { ageMs: Date.now() - beganMs, generation: this.#generation, teamKey: teamKeyIn(folder) }
     const order = orderFor(this.swarm, options, peer, this.#contactOf(check, name), history)
     const record = (mayBeRunning: boolean) => {
+      const place = { host, name, run: order.run }
       const account = check.identity?.account
-      this.#records.set(name, {
-        host,
-        name,
-        run: order.run,
-        mayBeRunning,
-        wasWatched: !mayBeRunning,
-        account,
-      })
+      this.#records.set(name, { ...place, mayBeRunning, wasWatched: !mayBeRunning, account })
       saveHostRecords(folder, [...this.#records.values()])
     }
     record(true)
-    let answers = () => {}
-    this.#answering.set(
-      check,
-      new Promise((resolve) => {
-        answers = resolve
-      }),
-    )
+    const answering = Promise.withResolvers<void>()
+    this.#answering.set(check, answering.promise)
     let session: string | undefined
     const remote = new RemotePeer({
       order,
@@ -303,14 +287,14 @@ export class HostedRun {
           if (message.kind === 'outcome' && message.outcome.kind === 'finished') this.#finished.add(name)
           if (message.kind === 'record') {
             if (reportedHere.includes(message.record.type)) return
-            if (message.record.type === 'listening') answers()
+            if (message.record.type === 'listening') answering.resolve()
             if (message.record.type === 'run-started') session = message.record.session
             events.write(message.record)
           }
           listener.message(message)
         },
         ended: (end) => {
-          answers()
+          answering.resolve()
           record(remote.mayBeRunning)
           listener.ended(end)
         },
@@ -334,7 +318,8 @@ export class HostedRun {
         if (record?.mayBeRunning === false) await check.agent?.ssh.call('remove', record)
       })
     this.connector.close()
-    await this.#adding
+    // Waits for hosts that are being added.
+    await this.#inTurn(() => {})
     await events.close()
     await lock.release()
     const lost = this.peers.filter(({ name, isHolder }) => !isHolder && !this.#finished.has(name))

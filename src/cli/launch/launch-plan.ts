@@ -20,7 +20,6 @@ import type { SwarmDocument } from '../../protocol/swarmfile/document.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { group } from '../../protocol/swarmfile/unvalidated.js'
-import { cleanLines } from '../../views/format/format.js'
 import { afterMark, argumentsFor, commandLine } from '../command-line.js'
 import type { HostsOption } from '../hosts/host-list.js'
 import type { Io } from '../io.js'
@@ -29,6 +28,7 @@ import type { CheckpointOption } from '../options/checkpoint-option.js'
 import { assignmentsFrom, type FromOption } from '../options/from-option.js'
 import { checkCommandIsTyped } from '../options/own-command.js'
 import { assignmentsOf, type RunOptions } from '../options/run-options.js'
+import { noteOn } from '../output/progress.js'
 import { ageMs } from '../supervisor/previous-events.js'
 import { checkFixedInputs, setsFixedInput } from './fixed-inputs.js'
 import { beginNextStage, ofEarlierModel } from './next-stage.js'
@@ -268,5 +268,3 @@ export function folderFor({ name, peers: [founder] }: SwarmFile, options: Launch
   const { out = null, resume, name: peer = founder.name } = options
   return out !== null && peer !== founder.name ? out : announcedFolder(io, { name, out, resume })
 }
-
-const noteOn = (io: Io) => (note: string) => void io.stderr.write(`${cleanLines(note)}\n`)

@@ -1,15 +1,16 @@
 // The entry point of every peer that another command starts: a child of `up` or `join --stay`, or a peer on a host.
 
 import { text } from 'node:stream/consumers'
+import { allStop } from '../../peer/options/peer-options.js'
 import { commandLine } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { runOnHost } from '../hosts/host-peer.js'
 import { printError } from '../output/errors.js'
-import { onDialMessage, onParentGone } from '../supervisor/child-channel.js'
+import { onAllStop, onDialMessage, onParentGone, sendToParent } from '../supervisor/child-channel.js'
 import { INTERRUPTED } from '../supervisor/interrupts.js'
 import { linkOfParent } from '../supervisor/shared-links.js'
 import { decodePlan, type PeerPlan } from './peer-plan.js'
-import { runAndShow, runForParent } from './peer-run.js'
+import { runAndShow, runSupervised, stopSignal } from './peer-run.js'
 import { withStoredRun } from './stored-run.js'
 
 /** Carries out the plan that arrives on standard input. */
@@ -31,14 +32,19 @@ function carryOut(context: CommandContext, plan: PeerPlan): Promise<ExitCode> {
         view: plan.view,
         toResume: () => commandLine(['join', '--resume', '--out', folder]),
       })
-    case 'child':
-      return runForParent(context, async () => ({
+    case 'child': {
+      const stop = stopSignal()
+      onParentGone(() => stop.abort())
+      onAllStop(() => stop.abort(allStop))
+      const prepare = async () => ({
         ...peer,
         ...(plan.restarted && {
           swarm: (await withStoredRun(swarm!, folder, corpus, plan.restarted.typedStop)).swarm,
         }),
         onBootstrap: onDialMessage,
         sharedLine: swarm?.links.length ? linkOfParent() : null,
-      }))
+      })
+      return runSupervised(context, prepare, stop, sendToParent)
+    }
   }
 }

@@ -12,17 +12,10 @@ import { unseenSwarm } from '../../views/state/swarm-state.js'
 import { diagnosticLog } from '../../views/terminal/diagnostics.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { adviceOn } from '../supervisor/advice.js'
-import {
-  type ChildMessage,
-  failedMessage,
-  onAllStop,
-  onParentGone,
-  sendToParent,
-} from '../supervisor/child-channel.js'
+import { type ChildMessage, failedMessage } from '../supervisor/child-channel.js'
 import { Display } from '../supervisor/display.js'
 import { ASKED_TO_STOP, INTERRUPTED, onInterrupt, STOPPING } from '../supervisor/interrupts.js'
 import { linkNote, openPage } from '../supervisor/live-page.js'
-import { afterRunCommands } from '../supervisor/next-commands.js'
 import { withPreviousEvents } from '../supervisor/previous-events.js'
 import { CUT_SHORT, ShutdownTimeout } from '../supervisor/shutdown-timeout.js'
 import type { ViewOptions } from './peer-plan.js'
@@ -43,8 +36,7 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
   // A peer that does not found its run may be given a folder with other files.
   const hasOwnFolder = !peer.resume && (await namesIn(folder)).length === 0
   const runPeer = await context.loadPeer()
-  const known = peer.swarm?.peers ?? []
-  const unseen = unseenSwarm(known)
+  const unseen = unseenSwarm(peer.swarm?.peers ?? [])
   const state = peer.resume ? await withPreviousEvents(unseen, folder) : unseen
   const { resume, link, listen, int8 } = peer
   const warmStart = peer.swarm?.run.warmStart
@@ -61,7 +53,7 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
     quitting: (hasStateToSave) => {
       if (hasStateToSave) display.note(`ending peer ${name} at once; ${CUT_SHORT}`)
       if (hasOwnFolder) discardUnstarted(folder)
-      display.summarize(folder, [toResume()])
+      display.summarize([toResume()])
     },
   })
   const unwatch = onStopRequest(folder, [name], () => {
@@ -95,11 +87,8 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
     const hasModel = display.hasCheckpoint || (await listVersions(runPaths(folder).checkpoints)).length > 0
     // A machine that stays comes back by itself.
     const next = peer.checkedStage === undefined ? [toResume()] : []
-    if (outcome.kind === 'stopped') display.summarize(folder, next, outcome.isOnTime && ownTimeIsUp)
-    else
-      display.summarize(folder, hasModel ? afterRunCommands(folder, display) : [], {
-        ended: outcome.reason,
-      })
+    if (outcome.kind === 'stopped') display.summarize(next, outcome.isOnTime && ownTimeIsUp)
+    else display.summarize(hasModel ? display.afterRun : [], { ended: outcome.reason })
     return exitCode(outcome)
   } catch (error) {
     display.close(error as Error)
@@ -110,17 +99,6 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
     unwatch()
     stop.done()
   }
-}
-
-/** Runs a peer in a forked process, and sends everything that happens to the parent. */
-export function runForParent(
-  context: CommandContext,
-  prepare: () => Promise<PeerOptions>,
-): Promise<ExitCode> {
-  const stop = stopSignal()
-  onParentGone(() => stop.abort())
-  onAllStop(() => stop.abort(allStop))
-  return runSupervised(context, prepare, stop, sendToParent)
 }
 
 /** Runs a peer without a display. Its records, and then its outcome or its error, go to `send`. */

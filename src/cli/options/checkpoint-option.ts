@@ -2,7 +2,6 @@
 
 import { InvalidArgumentError, Option } from 'commander'
 import type { CheckpointChoice } from '../../peer/checkpoints/chosen-checkpoint.js'
-import type { Io } from '../io.js'
 
 export interface CheckpointOption {
   readonly checkpoint?: CheckpointChoice
@@ -17,10 +16,3 @@ function choiceOf(text: string): CheckpointChoice {
   if (/^\d+$/.test(text)) return Number(text)
   throw new InvalidArgumentError('Expected best, last or the number of a version.')
 }
-
-/** Says which checkpoint is used, beside the command's own output. */
-export const checkpointNote =
-  ({ stderr }: Pick<Io, 'stderr'>) =>
-  (note: string): void => {
-    stderr.write(`${note}\n`)
-  }

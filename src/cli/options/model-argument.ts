@@ -6,8 +6,7 @@ import { ensureLocalModel } from '../../peer/pretrained/hub-model.js'
 import { fetchPeftBase, isPeft } from '../../peer/pretrained/peft.js'
 import { bytes as size } from '../../views/format/format.js'
 import type { Io } from '../io.js'
-import { warningOn, withProgress } from '../output/progress.js'
-import { checkpointNote } from './checkpoint-option.js'
+import { noteOn, warningOn, withProgress } from '../output/progress.js'
 
 /** Describes the argument in the help of commands that use a trained model. */
 export const MODEL_ARGUMENT_HELP =
@@ -50,6 +49,6 @@ export async function loadModelArgument(
   const trained = await withModelProgress(io, `reading ${place}`, (listener) =>
     loadTrainedModel(path, choice, (note) => notes.push(note), listener),
   )
-  notes.slice(-1).forEach(checkpointNote(io))
+  notes.slice(-1).forEach(noteOn(io))
   return trained
 }

@@ -1,5 +1,5 @@
 // Options of `up`, `peer`, `join` and `relay` for connections with other machines.
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { listenAddress } from '../../peer/options/listening.js'
 import { optionTable } from '../../peer/options/table.js'
 import type { Role } from '../../protocol/core/ledger/entries.js'
@@ -45,23 +45,5 @@ export function addRole(command: Command): Command {
     )
       .choices(['worker', 'replica', 'holder', 'relay'])
       .default('replica'),
-  )
-}
-
-/** Default limit of a relay, per second. */
-export const DEFAULT_MEGABYTES = 10
-
-/** Adds `--max-relay`. */
-export function addMaxRelay(command: Command): Command {
-  return command.option(
-    '--max-relay <megabytes>',
-    'limit for relayed traffic in megabytes per second, for all peers together; example: --max-relay 2.5',
-    (text: string) => {
-      const value = Number(text)
-      if (text.trim() === '' || !Number.isFinite(value) || value <= 0)
-        throw new InvalidArgumentError('Expected a number above 0.')
-      return value
-    },
-    DEFAULT_MEGABYTES,
   )
 }

@@ -120,6 +120,15 @@ export const collect = (text: string, before: readonly string[]): string[] => [.
 /** Parses a whole number of at least `least`, and at most `most` if given. */
 export const wholeNumber = (least: number, most?: number) => asArgument(whole(least, most))
 
+/** @param range completes "Expected a number" */
+export const numberIn = (range: string, isInRange: (value: number) => boolean) => (text: string) => {
+  const value = Number(text)
+  if (text.trim() !== '' && Number.isFinite(value) && isInRange(value)) return value
+  throw new InvalidArgumentError(`Expected a number ${range}.`)
+}
+
+export const positiveNumber = numberIn('above 0', (value) => value > 0)
+
 /**
  * Expands `--seed`, the columns and a command to assignments. Explicit `--set` options come later and take precedence.
  */

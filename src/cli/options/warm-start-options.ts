@@ -49,14 +49,17 @@ export async function warmStartAssignments(
       `write it with ${commandLine(['export', from])}, and give that folder`,
     )
   const { model, tokenizer, template } = trained
-  const { context, hasTemplate, hasTokens, hasClasses, adapter } = await checkAsked(trained, from, asked)
-  const classes = hasClasses ? undefined : await classesOf(trained, say)
+  const { model: choice, data, adapter } = await checkAsked(trained, from, asked)
+  const context = modelSchema.safeParse(choice ?? {}).data?.context
+  const classes = data?.classes == null ? await classesOf(trained, say) : undefined
   return [
     assignment('run.warmStart', from),
     assignment('run.model', { ...model, context: context ?? inheritedContext(trained) }),
     assignment('run.data.tokenizer', tokenizerSetting(trained)),
-    ...(template === null || hasTemplate ? [] : [assignment('run.data.template', template)]),
-    ...(tokenizer.special === undefined || hasTokens
+    ...(template === null || typeof data?.template === 'string'
+      ? []
+      : [assignment('run.data.template', template)]),
+    ...(tokenizer.special === undefined || data?.specialTokens != null
       ? []
       : [assignment('run.data.specialTokens', tokenizer.special)]),
     ...(classes === undefined ? [] : [assignment('run.data.classes', classes)]),
@@ -105,18 +108,8 @@ function inheritedContext({ model: { context, ...model }, origin }: DescribedMod
   return context === usual || (context > usual && origin?.data?.packing !== undefined) ? undefined : context
 }
 
-/** Checks that the request matches the model. @returns the settings that the user may choose freely */
-async function checkAsked(
-  trained: DescribedModel,
-  from: string,
-  { document, set }: SwarmArguments,
-): Promise<{
-  readonly context: number | undefined
-  readonly hasTemplate: boolean
-  readonly hasTokens: boolean
-  readonly hasClasses: boolean
-  readonly adapter: object | null
-}> {
+/** Checks that the request matches the model. @returns the user's own settings */
+async function checkAsked(trained: DescribedModel, from: string, { document, set }: SwarmArguments) {
   const { run } = document.with([...unsetDefaultModelKeys(document.written), ...set]).value as Written
   const difference = sizesDifference(trained, run?.model ?? {})
   if (difference !== '')
@@ -124,13 +117,7 @@ async function checkAsked(
   const tokenizer = run?.data?.tokenizer
   if (typeof tokenizer === 'string' && !sameTokens(await openTokenizer(tokenizer), trained.tokenizer))
     throw otherThanAsked(from, document.source, `its tokenizer is not ${tokenizer}`, 'run.data.tokenizer')
-  return {
-    context: modelSchema.safeParse(run?.model ?? {}).data?.context,
-    hasTemplate: typeof run?.data?.template === 'string',
-    hasTokens: run?.data?.specialTokens != null,
-    hasClasses: run?.data?.classes != null,
-    adapter: run?.adapter ?? null,
-  }
+  return run ?? {}
 }
 
 /** The relevant keys of a swarm file, not validated. */

@@ -4,6 +4,7 @@ import type { Comparison } from '../../lab/report/comparison.js'
 import type { Difference } from '../../lab/report/settings.js'
 import { clean, cut } from '../../views/format/format.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
+import { left } from './columns.js'
 
 /** Settings are cut to this width in the terminal. The report's page shows them in full. */
 const maxWidth = 24
@@ -12,15 +13,11 @@ export function comparisonLines(
   { subjects, differences, notes }: Comparison,
   columns = Infinity,
 ): readonly string[] {
-  const column = (title: string, text: (row: Difference) => string): Column<Difference> => ({
-    title: clean(title),
-    align: 'left',
-    spare: 0,
-    text,
-  })
-  const settings = [
-    column('settings that differ', ({ key }) => clean(key)),
-    ...subjects.map(({ name }, at) => column(name, ({ values }) => cut(clean(values[at]), maxWidth))),
+  const settings: Column<Difference>[] = [
+    left('settings that differ', ({ key }) => clean(key)),
+    ...subjects.map(({ name }, at) =>
+      left<Difference>(clean(name), (row) => cut(clean(row.values[at]), maxWidth)),
+    ),
   ]
   return [
     ...terminalTable(

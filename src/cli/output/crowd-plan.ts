@@ -4,6 +4,7 @@ import { type CrowdChoice, type CrowdPlan, hops, outerNanoseconds } from '../../
 import { maxMembers, maxTeam } from '../../protocol/core/ledger/crowd.js'
 import { bytes, count, duration } from '../../views/format/format.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
+import { right } from './columns.js'
 
 export const crowdAssumptions = [
   'calculated, not simulated: no failures, latency or disk, and all workers end their rounds together',
@@ -33,25 +34,14 @@ export function crowdPlanLines(name: string, plan: CrowdPlan, columns: number): 
   ]
 }
 
-const column = (
-  title: string,
-  spare: number,
-  text: (choice: CrowdChoice) => string,
-): Column<CrowdChoice> => ({
-  title,
-  spare,
-  text,
-  align: 'right',
-})
-
 const time = (seconds: number): string => duration(1000 * seconds)
 
 const columnsOf: readonly Column<CrowdChoice>[] = [
-  column('clusters', 0, ({ clusters }) => (clusters === 1 ? 'flat' : String(clusters))),
-  column('codec', 0, ({ codec }) => codec),
-  column('receives', 1, ({ bytesIn }) => bytes(bytesIn)),
-  column('on its link', 2, ({ lineSeconds }) => time(lineSeconds)),
-  column('outer steps', 2, ({ outerSeconds }) => time(outerSeconds)),
-  column('round', 0, ({ roundSeconds }) => time(roundSeconds)),
-  column('H', 0, ({ localSteps }) => String(localSteps)),
+  right('clusters', ({ clusters }) => (clusters === 1 ? 'flat' : String(clusters))),
+  right('codec', ({ codec }) => codec),
+  right('receives', ({ bytesIn }) => bytes(bytesIn), 1),
+  right('on its link', ({ lineSeconds }) => time(lineSeconds), 2),
+  right('outer steps', ({ outerSeconds }) => time(outerSeconds), 2),
+  right('round', ({ roundSeconds }) => time(roundSeconds)),
+  right('H', ({ localSteps }) => String(localSteps)),
 ]

@@ -8,113 +8,76 @@ import { memoryBreakdown } from '../../views/format/engine-text.js'
 import { bytes, clean, count, milliseconds, several } from '../../views/format/format.js'
 import { textLines } from '../../views/terminal/corpus-text.js'
 import { type Check, fail, pass, problem, skip, warn } from './doctor-check.js'
-import {
-  admissionCheck,
-  clocksCheck,
-  dialChecks,
-  leaderCheck,
-  natCheck,
-  pathCheck,
-  reachableCheck,
-  relayCheck,
-  speedCheck,
-  ticketCheck,
-  versionCheck,
-} from './join-checks.js'
+import * as joining from './join-checks.js'
 
 /** Any earlier time means that the clock is wrong: this program did not exist then. */
 const MIN_CLOCK_MS = Date.UTC(2026, 0, 1)
 
-export function checksOf(fact: Fact): readonly Check[] {
-  switch (fact.about) {
-    case 'node':
-      return [nodeCheck(fact)]
-    case 'clock':
-      return fact.nowMs < MIN_CLOCK_MS
-        ? [
-            warn(
-              'clock',
-              `set to ${isoMinute(fact.nowMs)}, which is in the past`,
-              'synchronise the clock with network time',
-            ),
-          ]
-        : [pass('clock', `set to ${isoMinute(fact.nowMs)}`)]
-    case 'webrtc':
-      return fact.reason === null
-        ? [pass('webrtc', 'WebRTC works; peers behind routers use it to connect directly')]
-        : [
-            warn(
-              'webrtc',
-              fact.reason,
-              'install the native module, or use a relay, which works but is slower',
-            ),
-          ]
-    case 'listen':
-      return fact.reason === null
-        ? [pass('listen', `can listen on ${fact.address}`)]
-        : [fail('listen', `cannot listen on ${fact.address}: ${fact.reason}`, listenRemedy)]
-    case 'datagrams':
-      return fact.reason === null
-        ? [pass('udp', 'can send datagrams')]
-        : [warn('udp', `cannot send datagrams: ${fact.reason}`, 'allow UDP, which WebRTC and mDNS need')]
-    case 'mdns':
-      return [mdnsCheck(fact)]
-    case 'upnp':
-      return [upnpCheck(fact)]
-    case 'gpu-machine':
-      return machineChecks(fact)
-    case 'gpu-engine':
-      return [gpuEngineCheck(fact)]
-    case 'trained-model':
-      return [trainedModelCheck(fact)]
-    case 'unreadable':
-      return [problem(fact.name, fact.problem)]
-    case 'file':
-      return [
-        pass(
-          'file',
-          `${fact.path}: run ${fact.run}, ${several(fact.peers, 'peer')} in ${several(fact.clusters, 'cluster')}`,
+type Grader<Subject> = (fact: Subject) => Check | readonly Check[]
+
+export const checksOf = (fact: Fact): readonly Check[] => [(graders[fact.about] as Grader<Fact>)(fact)].flat()
+
+const graders: { readonly [About in Fact['about']]: Grader<FactAbout<About>> } = {
+  node: nodeCheck,
+  clock: ({ nowMs }) =>
+    nowMs < MIN_CLOCK_MS
+      ? warn(
+          'clock',
+          `set to ${isoMinute(nowMs)}, which is in the past`,
+          'synchronise the clock with network time',
+        )
+      : pass('clock', `set to ${isoMinute(nowMs)}`),
+  webrtc: ({ reason }) =>
+    reason === null
+      ? pass('webrtc', 'WebRTC works; peers behind routers use it to connect directly')
+      : warn('webrtc', reason, 'install the native module, or use a relay, which works but is slower'),
+  listen: ({ address, reason }) =>
+    reason === null
+      ? pass('listen', `can listen on ${address}`)
+      : fail('listen', `cannot listen on ${address}: ${reason}`, listenRemedy),
+  datagrams: ({ reason }) =>
+    reason === null
+      ? pass('udp', 'can send datagrams')
+      : warn('udp', `cannot send datagrams: ${reason}`, 'allow UDP, which WebRTC and mDNS need'),
+  mdns: mdnsCheck,
+  upnp: upnpCheck,
+  'gpu-machine': ({ system, hasGpu, nvidia }) => [
+    pass('system', system),
+    hasGpu
+      ? pass('gpu', nvidia ?? 'nvidia-smi lists none; there may be one from another vendor')
+      : fail(
+          'gpu',
+          'the system shows no GPU',
+          "install the GPU's driver; in a container, pass the GPU to it",
         ),
-      ]
-    case 'ticket':
-      return [ticketCheck(fact)]
-    case 'relay':
-      return [relayCheck(fact)]
-    case 'called-back':
-      return [reachableCheck(fact)]
-    case 'calls':
-      return dialChecks(fact)
-    case 'admission':
-      return [admissionCheck(fact)]
-    case 'version':
-      return [versionCheck(fact)]
-    case 'path':
-      return [pathCheck(fact)]
-    case 'speed':
-      return [isProblem(fact.echo) ? { ...problem('speed', fact.echo), ok: 'warn' } : speedCheck(fact.echo)]
-    case 'leader':
-      return [leaderCheck(fact)]
-    case 'clocks':
-      return [clocksCheck(fact)]
-    case 'nat':
-      return [natCheck(fact)]
-    case 'model':
-      return fact.problem === null
-        ? [pass('model', `${fact.path} is the model of the run`)]
-        : [problem('model', fact.problem)]
-    case 'corpus':
-      return [corpusCheck(fact)]
-    case 'engine':
-      return [engineCheck(fact), ...gpuCheck(fact)]
-    case 'memory':
-      return [memoryCheck(fact)]
-    case 'step':
-      return [stepCheck(fact)]
-    case 'disk':
-      return [diskCheck(fact)]
-    case 'skipped':
-      return fact.names.map((name) => skip(name, fact.why))
-  }
+  ],
+  'gpu-engine': gpuEngineCheck,
+  'trained-model': trainedModelCheck,
+  unreadable: (fact) => problem(fact.name, fact.problem),
+  file: ({ path, run, peers, clusters }) =>
+    pass('file', `${path}: run ${run}, ${several(peers, 'peer')} in ${several(clusters, 'cluster')}`),
+  ticket: joining.ticketCheck,
+  relay: joining.relayCheck,
+  'called-back': joining.reachableCheck,
+  calls: joining.dialChecks,
+  admission: joining.admissionCheck,
+  version: joining.versionCheck,
+  path: joining.pathCheck,
+  speed: ({ echo }) =>
+    isProblem(echo) ? { ...problem('speed', echo), ok: 'warn' } : joining.speedCheck(echo),
+  leader: joining.leaderCheck,
+  clocks: joining.clocksCheck,
+  nat: joining.natCheck,
+  model: (fact) =>
+    fact.problem === null
+      ? pass('model', `${fact.path} is the model of the run`)
+      : problem('model', fact.problem),
+  corpus: corpusCheck,
+  engine: (fact) => [engineCheck(fact), ...gpuCheck(fact)],
+  memory: memoryCheck,
+  step: stepCheck,
+  disk: diskCheck,
+  skipped: ({ names, why }) => names.map((name) => skip(name, why)),
 }
 
 const listenRemedy =
@@ -179,7 +142,7 @@ function corpusCheck({ state }: FactAbout<'corpus'>): Check {
 function engineCheck({ engine }: FactAbout<'engine'>): Check {
   if (isProblem(engine)) return problem('engine', engine)
   const { name, reason, threads, parameters, warnings } = engine
-  const what = `${name} on ${threads} ${threads === 1 ? 'thread' : 'threads'} for ${count(parameters)} parameters: ${reason}`
+  const what = `${name} on ${several(threads, 'thread')} for ${count(parameters)} parameters: ${reason}`
   return warnings.length === 0
     ? pass('engine', what)
     : warn('engine', `${what}; ${warnings.join('; ')}`, 'use --engine to choose an engine that works')
@@ -236,13 +199,6 @@ function diskCheck({ folder, space }: FactAbout<'disk'>): Check {
 
 /** Bytes allowed for the scratch space of GPU libraries, which is large compared with the trial's model. */
 const WORKSPACE = 100e6
-
-const machineChecks = ({ system, hasGpu, nvidia }: FactAbout<'gpu-machine'>): readonly Check[] => [
-  pass('system', system),
-  hasGpu
-    ? pass('gpu', nvidia ?? 'nvidia-smi lists none; there may be one from another vendor')
-    : fail('gpu', 'the system shows no GPU', "install the GPU's driver; in a container, pass the GPU to it"),
-]
 
 /** Grades the trial of a GPU engine. A missing engine is only a warning, because one working engine is enough. */
 export function gpuEngineCheck({ engine, trial }: FactAbout<'gpu-engine'>): Check {

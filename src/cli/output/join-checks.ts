@@ -57,22 +57,15 @@ const unreachableRemedy =
 export function dialChecks({ calls, withKey, home }: FactAbout<'calls'>): readonly Check[] {
   const isReached = calls.some(({ peer }) => peer !== null)
   const cause = home === null ? [] : [problem('address', home)]
-  const checks = [
-    ...cause,
-    ...calls.map((call) =>
-      addressCheck(call, isReached, calls.some(({ address }) => isByKey(address)) && home !== null),
-    ),
-  ]
+  const isExplained = home !== null && calls.some(({ address }) => isByKey(address))
+  const checks = [...cause, ...calls.map((call) => addressCheck(call, isReached, isExplained))]
   if (isReached)
     return [
       ...checks,
       pass('key', withKey ? 'the run uses the same private network key' : 'the run needs no key'),
     ]
   const opens = calls.some(({ portAnswers }) => portAnswers === true)
-  if (!opens) {
-    const why = 'no peer was reached to compare it with'
-    return [...checks, skip('key', why)]
-  }
+  if (!opens) return [...checks, skip('key', 'no peer was reached to compare it with')]
   const what = withKey
     ? 'a port is open, but no peer with this key answers there'
     : 'a port is open, but no peer answers there; the run may be on a private network that needs a key'

@@ -1,10 +1,12 @@
 // Shows the progress of a sweep: a bar with the time left on a terminal, otherwise a line for each completed run.
+
+import { mean, sum } from '../../base/statistics.js'
 import type { Measures } from '../../lab/experiments/measures.js'
 import type { Next } from '../../lab/experiments/plan.js'
 import { type Run, workOf } from '../../lab/experiments/run.js'
 import type { Watcher } from '../../lab/experiments/run-sweep.js'
 import { versionText } from '../../lab/experiments/table.js'
-import { duration, loss } from '../../views/format/format.js'
+import { duration, loss, several } from '../../views/format/format.js'
 import type { Screen } from '../../views/terminal/screen.js'
 import { ProgressLine } from './progress-line.js'
 
@@ -25,7 +27,7 @@ export class LabProgress implements Watcher {
    * @param version of this program
    */
   constructor(
-    private readonly screen: Screen | null,
+    screen: Screen | null,
     private readonly version: string,
   ) {
     this.#line = new ProgressLine(screen)
@@ -38,9 +40,7 @@ export class LabProgress implements Watcher {
     const left = next.wanted.length + next.waiting.length + next.later
     this.#total = done + left
     if (isFirst && !this.#line.isLive && left > 0)
-      this.screen?.write(
-        `${left} ${left === 1 ? 'run' : 'runs'} to do${done === 0 ? '' : `, ${done} done before`}\n`,
-      )
+      this.#line.print(`${several(left, 'run')} to do${done === 0 ? '' : `, ${done} done before`}`)
     this.#draw()
   }
 
@@ -71,7 +71,7 @@ export class LabProgress implements Watcher {
     const result = diverged ? 'diverged' : `${loss(curve[curve.length - 1].loss)} nats`
     // Several runs may end before the next plan.
     const words = `${++this.#done} of ${this.#total}: ${run.words}: ${result}`
-    if (!this.#line.isLive) this.screen?.write(`${words}, ${duration(performance.now() - since)}\n`)
+    if (!this.#line.isLive) this.#line.print(`${words}, ${duration(performance.now() - since)}`)
   }
 
   close(): void {
@@ -82,19 +82,15 @@ export class LabProgress implements Watcher {
   #leftMs(): number | null {
     const { wanted, waiting, later } = this.#next
     const works = [...wanted, ...waiting].map(workOf)
-    const usual = works.reduce((sum, work) => sum + work, 0) / Math.max(1, works.length)
-    const underWay = wanted.reduce(
-      (sum, run) => sum + workOf(run) * (this.#running.get(run.key)?.share ?? 0),
-      0,
-    )
+    const underWay = sum(wanted.map((run) => workOf(run) * (this.#running.get(run.key)?.share ?? 0)))
     const doneNow = this.#workDone + underWay
-    const left = works.reduce((sum, work) => sum + work, 0) - underWay + later * usual
+    const left = sum(works) - underWay + later * mean(works)
     return doneNow === 0 ? null : ((performance.now() - this.#began) * left) / doneNow
   }
 
   #draw(): void {
     if (!this.#line.isLive || this.#done === this.#total) return
-    const shares = [...this.#running.values()].reduce((sum, { share }) => sum + share, 0)
+    const shares = sum(this.#running.values().map(({ share }) => share))
     const share = (this.#done + shares) / this.#total
     this.#line.bar(`${this.#done} of ${this.#total} runs`, share, this.#leftMs())
   }

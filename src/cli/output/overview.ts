@@ -259,8 +259,7 @@ function toleranceNow(sets: Sets, here: readonly PeerId[]): string | null {
 const jointTolerance = (voters: readonly NamedPeer[] | null, next: readonly NamedPeer[]): string =>
   `until both sets have agreed: ${describeFaultTolerance(voters?.length ?? 1)}; then: ${describeFaultTolerance(next.length)}`
 
-const inWords = (names: readonly string[]): string =>
-  names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`
+const inWords = (names: readonly string[]): string => new Intl.ListFormat('en-GB').format(names)
 
 function addCounts(counts: readonly Readonly<Record<string, number>>[]): Record<string, number> {
   const total: Record<string, number> = {}

@@ -1,5 +1,5 @@
 // Shows that a slow task is in progress, and prints its warnings.
-import { clean, duration } from '../../views/format/format.js'
+import { clean, cleanLines, duration } from '../../views/format/format.js'
 import { percent } from '../../views/format/numbers.js'
 import type { Io } from '../io.js'
 import { ProgressLine } from './progress-line.js'
@@ -64,3 +64,7 @@ export const warningOn =
   (message: string): void => {
     stderr.write(`warning: ${clean(message)}\n`)
   }
+
+/** Prints notes on stderr, beside the command's own output. */
+export const noteOn = (io: Pick<Io, 'stderr'>) => (note: string) =>
+  void io.stderr.write(`${cleanLines(note)}\n`)

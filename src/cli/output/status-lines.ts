@@ -6,6 +6,7 @@ import { recipeText, sharingTexts } from '../../views/format/recipe-text.js'
 import { clusterTableLines } from '../../views/terminal/clusters-table.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
 import { timeTableLines } from '../../views/terminal/time-table.js'
+import { left, right } from './columns.js'
 import type { KnownPeer, Overview } from './overview.js'
 
 /** Peers write their status once a second; if a running peer's is older than this, it hangs. */
@@ -112,23 +113,18 @@ function gatewayFacts({ gateways, peers, finished }: Overview): string[][] {
 }
 
 const columns: readonly Column<KnownPeer>[] = [
-  { title: 'peer', align: 'left', spare: 0, text: ({ name }) => cut(clean(name), 20) },
-  { title: 'cluster', align: 'left', spare: 2, text: ({ cluster }) => cut(clean(cluster), 16) },
-  { title: 'role', align: 'left', spare: 0, text: ({ role }) => role },
-  { title: 'doing', align: 'left', spare: 0, text: activity },
-  { title: 'term', align: 'right', spare: 3, text: ({ own }) => String(own?.term ?? '') },
-  {
-    title: 'version',
-    align: 'right',
-    spare: 1,
-    text: ({ own, version }) => String(own?.version ?? version ?? ''),
-  },
-  { title: 'rounds', align: 'right', spare: 2, text: ({ rounds }) => String(rounds ?? '') },
-  { title: 'entries', align: 'right', spare: 4, text: ({ own }) => String(own?.committed ?? '') },
-  { title: 'path', align: 'left', spare: 5, text: ({ path }) => path?.kind ?? '' },
-  { title: 'round trip', align: 'right', spare: 6, text: ({ path }) => milliseconds(path?.roundTripMs) },
-  { title: 'peak rate', align: 'right', spare: 7, text: ({ path }) => perSecond(path?.bytesPerSecond) },
-  { title: 'reported', align: 'right', spare: 0, text: told },
+  left('peer', ({ name }) => cut(clean(name), 20)),
+  left('cluster', ({ cluster }) => cut(clean(cluster), 16), 2),
+  left('role', ({ role }) => role),
+  left('doing', activity),
+  right('term', ({ own }) => String(own?.term ?? ''), 3),
+  right('version', ({ own, version }) => String(own?.version ?? version ?? ''), 1),
+  right('rounds', ({ rounds }) => String(rounds ?? ''), 2),
+  right('entries', ({ own }) => String(own?.committed ?? ''), 4),
+  left('path', ({ path }) => path?.kind ?? '', 5),
+  right('round trip', ({ path }) => milliseconds(path?.roundTripMs), 6),
+  right('peak rate', ({ path }) => perSecond(path?.bytesPerSecond), 7),
+  right('reported', told),
 ]
 
 function activity({ up, own, paused }: KnownPeer): string {

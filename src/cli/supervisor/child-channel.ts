@@ -1,6 +1,6 @@
 // Messages between a forked process and the command that started it.
 import { on } from 'node:events'
-import type { ErrorKind, UserError } from '../../base/user-error.js'
+import type { UserError } from '../../base/user-error.js'
 import type { RunFiles } from '../../lab/experiments/run-sweep.js'
 import type { PeerOutcome } from '../../peer/options/peer-options.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
@@ -21,10 +21,10 @@ export type ChildMessage =
       readonly to: LinkEnd
       readonly bytes: number
     }
-  | {
-      readonly kind: 'failed'
-      readonly error: { readonly kind: ErrorKind; readonly message: string; readonly remedy: string }
-    }
+  | { readonly kind: 'failed'; readonly error: Failure }
+
+/** What is left of an error that has passed between processes. */
+export type Failure = Pick<UserError, 'kind' | 'message' | 'remedy'>
 
 /** Tells a peer to stop together with all others in its run. */
 export const allStopMessage = { kind: 'all-stop' } as const

@@ -6,7 +6,6 @@ import { replaceFile } from '../../peer/status/replace-file.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import type { RunRecord } from '../../protocol/records.js'
 import type { DataLayout } from '../../protocol/swarmfile/data-layout.js'
-import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { clean } from '../../views/format/format.js'
 import { afterRecord, isRepeated, withoutPeer } from '../../views/state/fold.js'
@@ -20,6 +19,7 @@ import type { View } from '../../views/view.js'
 import { commandLine } from '../command-line.js'
 import type { Io } from '../io.js'
 import { HistoryFeed } from './history-feed.js'
+import { afterRunCommands } from './next-commands.js'
 import { SpikeWatch } from './spike-watch.js'
 
 const FOLLOW_MS = 200
@@ -35,8 +35,6 @@ export interface DisplayOptions {
 
 /** Turns a stream of records into a view and, at the end, a summary. */
 export class Display {
-  readonly #io: Io
-  readonly #view: View
   readonly #json: boolean
   #state: SwarmState
   #silent = false
@@ -47,26 +45,20 @@ export class Display {
   #withColumns: DisplayOptions['withColumns']
 
   private constructor(
-    io: Io,
+    private readonly io: Io,
     { json, withColumns }: DisplayOptions,
     private readonly folder: string,
-    view: View,
+    private readonly view: View,
     state: SwarmState,
     /** The live page, if it is served. */
     private readonly page: View | null,
   ) {
-    this.#io = io
     this.#json = json
     this.#withColumns = withColumns
     this.#state = state
-    this.#view = view
-    this.#spikes = new SpikeWatch(folder, (text) => this.note(text))
-    this.#history = new HistoryFeed(
-      folder,
-      (record) => this.#recall(record),
-      page,
-      (text) => this.note(text),
-    )
+    const note = (text: string) => this.note(text)
+    this.#spikes = new SpikeWatch(folder, note)
+    this.#history = new HistoryFeed(folder, (record) => this.#recall(record), page, note)
   }
 
   /** @param folder of the run */
@@ -75,7 +67,7 @@ export class Display {
     options: DisplayOptions,
     folder: string,
     state: SwarmState,
-    page: View | null = null,
+    page: View | null,
   ): Promise<Display> {
     const display = new Display(io, options, folder, await chooseView(io, options, folder), state, page)
     if (options.followed?.length) await display.#follow(options.followed, folder)
@@ -91,7 +83,7 @@ export class Display {
     const print = (isLast = false) => {
       if (this.#silent) return
       for (const [at, output] of outputs.entries())
-        for (const line of output.newLines(isLast)) this.#view.note(clean(`${peers[at]} | ${line}`))
+        for (const line of output.newLines(isLast)) this.view.note(clean(`${peers[at]} | ${line}`))
     }
     const timer = setInterval(print, FOLLOW_MS).unref()
     this.#stopFollowing = () => {
@@ -109,7 +101,7 @@ export class Display {
     this.#history.heard(record)
     this.#state = afterRecord(this.#state, record)
     if (record.type === 'text' && record.learned !== undefined) this.#hasConversations = true
-    if (!this.#silent) this.#view.record(this.#state, record)
+    if (!this.#silent) this.view.record(this.#state, record)
     if (!('isPrivate' in record)) this.page?.record(this.#state, record)
     if (record.type === 'validated') this.#spikes.look(this.#state)
     if (record.type === 'text' && record.suggested !== undefined) this.#suggest(record.suggested)
@@ -119,7 +111,7 @@ export class Display {
   #recall(record: RunRecord): void {
     const isNews = !isRepeated(this.#state, record) && Date.parse(record.time) >= (this.#state.startedMs ?? 0)
     this.#state = afterRecord(this.#state, record)
-    if (isNews && !this.#silent && !this.#json) this.#view.record(this.#state, record)
+    if (isNews && !this.#silent && !this.#json) this.view.record(this.#state, record)
     this.page?.record(this.#state, record)
     if (isNews && record.type === 'validated') this.#spikes.look(this.#state)
   }
@@ -127,7 +119,7 @@ export class Display {
   /** Suggests training on other columns. It does so only once, although every peer reads the table. */
   #suggest(columns: DataLayout): void {
     if (this.#silent || this.#withColumns === undefined) return
-    this.#view.note(
+    this.view.note(
       `to learn the answers instead, stop this run and start:\n  ${clean(this.#withColumns(columns))}`,
     )
     this.#withColumns = undefined
@@ -136,7 +128,7 @@ export class Display {
   /** @param gone the peer whose process has ended, if the note is about that */
   note(text: string, gone?: string): void {
     if (gone !== undefined) this.#state = withoutPeer(this.#state, gone)
-    if (!this.#silent) this.#view.note(text)
+    if (!this.#silent) this.view.note(text)
     this.page?.note(text, gone)
   }
 
@@ -161,7 +153,7 @@ export class Display {
       replaceFile(paths.failure, failure)
     this.#history.close()
     this.#stopFollowing()
-    if (!this.#silent) this.#view.close()
+    if (!this.#silent) this.view.close()
     this.#silent = true
     this.page?.close(failure)
   }
@@ -171,24 +163,9 @@ export class Display {
     return this.#state.checkpoint !== null
   }
 
-  /** Whether the model is or was trained on conversations. */
-  get answers(): boolean {
-    return this.#hasConversations || this.#state.config?.data.template !== undefined
-  }
-
-  /** Whether the run began with a pretrained model. */
-  get hasBase(): boolean {
-    return Boolean(this.#state.base)
-  }
-
-  /** Whether the run only trains on the built-in stories, as a demonstration. */
-  get isDemo(): boolean {
-    const data = this.#state.config?.data
-    return data?.corpus === 'builtin' && data.at !== 'home' && !this.hasBase
-  }
-
-  get model(): ModelChoice['kind'] {
-    return this.#state.config?.model.kind ?? 'gpt'
+  /** The commands to suggest once the run has finished. */
+  get afterRun(): readonly string[] {
+    return afterRunCommands(this.folder, this.#state, this.#hasConversations)
   }
 
   /**
@@ -197,16 +174,16 @@ export class Display {
    * @param next suggested commands
    * @param why this peer ended by itself
    */
-  summarize(folder: string, next: readonly string[], why?: Pick<SummaryOptions, 'ended' | 'left'>): void {
+  summarize(next: readonly string[], why?: Pick<SummaryOptions, 'ended' | 'left'>): void {
     if (this.#silent) return
     this.close()
     if (this.#json) return
-    const columns = this.#io.stdout.columns ?? 100
-    const colors = colorsFor(this.#io.stdout, this.#io.env)
-    const kept = existsSync(folder) ? folder : null
+    const columns = this.io.stdout.columns ?? 100
+    const colors = colorsFor(this.io.stdout, this.io.env)
+    const kept = existsSync(this.folder) ? this.folder : null
     const commands = next.concat(this.#spikes.command ?? [])
     const lines = summaryLines(this.#state, { columns, colors, folder: kept, next: commands, ...why })
-    this.#io.stdout.write(`${lines.join('\n')}\n`)
+    this.io.stdout.write(`${lines.join('\n')}\n`)
   }
 }
 

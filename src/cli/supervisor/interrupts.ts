@@ -1,5 +1,7 @@
 // Counts Ctrl-C and similar signals, once per key press.
 
+import type { Io } from '../io.js'
+
 // npm forwards SIGINT, so a single Ctrl-C may arrive twice; a second key press comes later than this.
 const SAME_KEY_MS = 400
 
@@ -31,5 +33,17 @@ export function onInterrupt(handler: (times: number) => void, sameKeyMs = SAME_K
   for (const signal of signals) process.on(signal, listener)
   return () => {
     for (const signal of signals) process.off(signal, listener)
+  }
+}
+
+/** Runs a task with a signal that aborts at Ctrl-C, or when the output is closed. */
+export async function untilInterrupted<Result>(io: Io, task: (signal: AbortSignal) => Promise<Result>) {
+  const stop = new AbortController()
+  const stopListening = onInterrupt(() => stop.abort())
+  io.whenClosed(() => stop.abort())
+  try {
+    return { result: await task(stop.signal), interrupted: stop.signal.aborted }
+  } finally {
+    stopListening()
   }
 }

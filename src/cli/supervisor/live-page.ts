@@ -104,10 +104,15 @@ export async function openPage(
       peers: () => localPeers(folder),
     })
   const asked = webAt === undefined ? usual : placeOf(webAt)
+  // Any free port will do if the usual one is taken.
+  const onAnyPort = (error: unknown) =>
+    error instanceof UserError && error.kind === 'network'
+      ? openAt({ ...asked, port: 0 })
+      : Promise.reject(error)
   const opened =
     webAt !== undefined && asked.port !== 0
       ? openAt(asked)
-      : openAt({ ...asked, port: before?.port ?? asked.port }).catch(onAnyPort(openAt, asked))
+      : openAt({ ...asked, port: before?.port ?? asked.port }).catch(onAnyPort)
   const page = await opened.catch((error) => {
     // The folder was created for a run that now will not start. If it stayed, it would look like an earlier run.
     if (existsSync(folder) && readdirSync(folder).length === 0) rmdirSync(folder)
@@ -157,20 +162,9 @@ export function linkNote(page: PageServer | null, { link }: RecordOf<'listening'
     : `to help train from a browser: ${others.join('\nor ')}`
 }
 
-/** Uses any free port if the default one is taken. */
-const onAnyPort =
-  (openAt: (place: BindAddress) => Promise<PageServer>, usual: BindAddress) => (error: unknown) => {
-    if (error instanceof UserError && error.kind === 'network') return openAt({ ...usual, port: 0 })
-    throw error
-  }
-
 /** The peers in the run folder; each writes its status once a second. */
 async function localPeers(folder: string): Promise<readonly LocalPeer[]> {
-  try {
-    const peers = await peersOfFolder(folder)
-    return peers.flatMap(({ running: isRunning, status }) => (status === null ? [] : [{ isRunning, status }]))
-  } catch {
-    // The folder does not exist yet.
-    return []
-  }
+  // The folder may not exist yet.
+  const peers = await peersOfFolder(folder).catch(() => [])
+  return peers.flatMap(({ running: isRunning, status }) => (status === null ? [] : [{ isRunning, status }]))
 }

@@ -20,6 +20,12 @@ const afterEarlier = (state: SwarmState, record: EventRecord): SwarmState =>
     ? afterRecord(state, record)
     : { ...state, stretches: stretchesAfter(state.stretches, record) }
 
+/** The lines of a run folder's events; none if it has no such file. */
+function linesIn(folder: string): AsyncIterable<string> | string[] {
+  const { events } = runPaths(folder)
+  return existsSync(events) ? createInterface({ input: createReadStream(events) }) : []
+}
+
 /** The state after the earlier records in a run folder; `state` itself if there are none. */
 export async function withPreviousEvents(state: SwarmState, folder: string): Promise<SwarmState> {
   const { events, history } = runPaths(folder)
@@ -27,7 +33,7 @@ export async function withPreviousEvents(state: SwarmState, folder: string): Pro
   const shared = [...new HistoryReader(history).batches()].flat()
   // The events lack the starts in which another machine led.
   let reached = { ...state, stretches: shared.reduce(stretchesAfter, state.stretches) }
-  for await (const line of createInterface({ input: createReadStream(events) })) {
+  for await (const line of linesIn(folder)) {
     const record = lasting.test(line) ? parsed(line) : null
     if (record !== null) reached = afterEarlier(reached, record)
   }
@@ -45,10 +51,8 @@ export function stateInHistory(folder: string): SwarmState {
 
 /** Why the run in a folder is finished, according to its events; null if it is not, or was resumed since. */
 export async function endOfRun(folder: string): Promise<string | null> {
-  const { events } = runPaths(folder)
-  if (!existsSync(events)) return null
   let end: string | null = null
-  for await (const line of createInterface({ input: createReadStream(events) })) {
+  for await (const line of linesIn(folder)) {
     if (!/"type":"run-(started|finished)"/.test(line)) continue
     const record = parsed(line)
     end = record?.type === 'run-finished' ? record.reason : null
@@ -62,9 +66,7 @@ export const failureIn = (folder: string): Promise<string | null> =>
 
 /** The text that the run in a folder first read, as it was named then; null if its events do not say. */
 export async function firstText(folder: string): Promise<string | null> {
-  const { events } = runPaths(folder)
-  if (!existsSync(events)) return null
-  for await (const line of createInterface({ input: createReadStream(events) })) {
+  for await (const line of linesIn(folder)) {
     const record = parsed(line)
     if (record?.type === 'text') return record.source
     if (record?.type === 'run-started') break
@@ -74,9 +76,7 @@ export async function firstText(folder: string): Promise<string | null> {
 
 /** Time since the first record in a run folder; 0 if there is none. */
 export async function ageMs(folder: string): Promise<number> {
-  const { events } = runPaths(folder)
-  if (!existsSync(events)) return 0
-  for await (const line of createInterface({ input: createReadStream(events) })) {
+  for await (const line of linesIn(folder)) {
     const record = parsed(line)
     if (record !== null) return Date.now() - Date.parse(record.time)
   }

@@ -71,7 +71,7 @@ export class Supervisor {
   /** Error messages by peer. */
   readonly #crashes = new Map<string, string>()
   readonly #restarts = new Map<string, number>()
-  #resolve: (end: SwarmEnd) => void = () => {}
+  readonly #result = Promise.withResolvers<SwarmEnd>()
   #waiting: readonly string[]
   /** What waiting peers are to dial; null until that is known. */
   #bootstrap: readonly string[] | null = null
@@ -94,13 +94,11 @@ export class Supervisor {
   }
 
   /** Starts the swarm; resolves when the last peer has ended. */
-  run(): Promise<SwarmEnd> {
+  async run(): Promise<SwarmEnd> {
     const { founder } = this.#options
-    return new Promise((resolve) => {
-      this.#resolve = resolve
-      if (founder === null) this.#startWaiting([])
-      else this.#start(founder, [], false)
-    })
+    if (founder === null) this.#startWaiting([])
+    else this.#start(founder, [], false)
+    return this.#result.promise
   }
 
   /** Starts further peers, or those again that have failed, unless the run is ending. */
@@ -270,7 +268,7 @@ export class Supervisor {
     const more = this.#waiting.length + this.#killed.size > 0
     if (this.#running.size > 0 || (more && this.#end === null && !this.#isOver())) return
     if (this.#timer !== null) clearTimeout(this.#timer)
-    this.#resolve(this.#verdict())
+    this.#result.resolve(this.#verdict())
   }
 
   /** Whether a peer has reached the end of the run. A peer restarted after that would be alone. */

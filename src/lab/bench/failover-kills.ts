@@ -33,26 +33,18 @@ const settleMs = { least: 3_000, most: 5_000 } as const
 /** Versions before the first kill. By then, the speed of the workers is known. */
 const firstVersions = 10
 
-/** Events required before the next kill. Each is true once it has happened. */
-interface Awaited {
-  readonly leader: boolean
-  readonly version: boolean
-  readonly trains: boolean
-}
-
 export class LeaderKills {
   readonly done: LeaderKill[] = []
   #voters = 0
   #version = 0
   #leader: { readonly name: string; readonly term: number } | null = null
-  #awaited: Awaited = { leader: true, version: true, trains: true }
+  /** Events required before the next kill. Each is true once it has happened. */
+  #awaited = { leader: true, version: true, trains: true }
   #planned = false
   #calmSinceMs = 0
-  #finish: () => void = () => {}
+  readonly #end = Promise.withResolvers<void>()
   /** Resolves once the swarm has recovered from the last kill. */
-  readonly finished = new Promise<void>((resolve) => {
-    this.#finish = resolve
-  })
+  readonly finished = this.#end.promise
 
   constructor(private readonly options: KillOptions) {}
 
@@ -65,16 +57,15 @@ export class LeaderKills {
       case 'leader':
         if (record.term <= (this.#leader?.term ?? 0)) return
         this.#leader = { name: record.leader, term: record.term }
-        if (record.term > (last?.term ?? 0)) this.#awaited = { ...this.#awaited, leader: true }
+        if (record.term > (last?.term ?? 0)) this.#awaited.leader = true
         break
       case 'applied':
-        if (record.version > this.#version && this.#awaited.leader)
-          this.#awaited = { ...this.#awaited, version: true }
+        if (record.version > this.#version && this.#awaited.leader) this.#awaited.version = true
         this.#version = Math.max(this.#version, record.version)
         break
       case 'step-loss':
         if (record.peer !== last?.peer || Date.parse(record.time) < last.atMs + restartMs) return
-        this.#awaited = { ...this.#awaited, trains: true }
+        this.#awaited.trains = true
         break
       default:
         return
@@ -95,7 +86,7 @@ export class LeaderKills {
   #next(): void {
     const { kills, kill, restart, later, now, progressed } = this.options
     progressed(this.done.length)
-    if (this.done.length === kills || this.#leader === null) return this.#finish()
+    if (this.done.length === kills || this.#leader === null) return this.#end.resolve()
     const { name, term } = this.#leader
     this.#planned = false
     this.#awaited = { leader: false, version: false, trains: false }

@@ -67,7 +67,7 @@ interface History {
 /** @param kills in chronological order; a kill has no row if the recording ends before the recovery */
 export function failoverRows(records: readonly RunRecord[], kills: readonly LeaderKill[]): FailoverRow[] {
   const history = historyOf(records)
-  return kills.flatMap((kill, number) => rowOf(history, kills, kill, number) ?? [])
+  return kills.flatMap((_, number) => rowOf(history, kills, number) ?? [])
 }
 
 export function failoverSummary(
@@ -100,12 +100,8 @@ export function failoverSummary(
   }
 }
 
-function rowOf(
-  history: History,
-  kills: readonly LeaderKill[],
-  kill: LeaderKill,
-  number: number,
-): FailoverRow | null {
+function rowOf(history: History, kills: readonly LeaderKill[], number: number): FailoverRow | null {
+  const kill = kills[number]
   const { atMs, peer, term, calmSinceMs } = kill
   const elected = recordsOf(history.records, 'leader').find(
     (record) => record.term > term && timeOf(record) >= atMs,
@@ -178,9 +174,8 @@ function unequalVersions(records: readonly RunRecord[]): number[] {
   const first = new Map<number, string>()
   const unequal = new Map<number, number>()
   for (const record of recordsOf(records, 'digest')) {
-    const digest = first.get(record.version) ?? record.digest
-    first.set(record.version, digest)
-    if (digest !== record.digest && !unequal.has(record.version)) unequal.set(record.version, timeOf(record))
+    if (first.getOrInsert(record.version, record.digest) !== record.digest)
+      unequal.getOrInsert(record.version, timeOf(record))
   }
   return [...unequal.values()]
 }

@@ -20,10 +20,8 @@ export class EquivalentRuns {
 
   add(run: Run): void {
     const family = familyOf(run)
-    const name = `${run.swarm.run.seed} ${family}`
-    const first = this.#first.get(name) ?? run.key
-    if (first !== run.key) this.#shared.add(family)
-    this.#first.set(name, first)
+    if (this.#first.getOrInsert(`${run.swarm.run.seed} ${family}`, run.key) !== run.key)
+      this.#shared.add(family)
   }
 
   /**

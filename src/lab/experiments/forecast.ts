@@ -18,14 +18,13 @@ import type { StopConfig } from '../../protocol/swarmfile/stop-schema.js'
 import type { Architecture } from '../../training/model/architecture.js'
 import { architectureOf, type DataShape } from '../../training/model/kinds.js'
 import { faultsOf } from '../faults/schedule.js'
-import { VirtualClock } from '../simulator/clock.js'
+import type { SimulatedSwarm } from '../simulator/swarm.js'
 import type { SimulatedTask, SwarmFigures, TrainedRound } from '../simulator/task.js'
 import { clusterSizes, layoutIn, teamsIn } from './layouts.js'
 import { firstOf, type Measures, measuresOf } from './measures.js'
 import { maximum } from './statistics.js'
 import { noise } from './virtual/noise.js'
-import { VirtualFaults } from './virtual/virtual-faults.js'
-import { EndWatch, reportFinalAccounts, startAll, virtualSwarm } from './virtual/virtual-swarm.js'
+import { play } from './virtual/play.js'
 
 /** The shape of samples or the vocabulary, and the figures of the dataset if it was read. */
 export type PlannedData = DataShape & { readonly figures?: RunFigures }
@@ -79,16 +78,13 @@ export async function forecast(
 ): Promise<Forecast> {
   const { run } = file
   const model = architectureOf(run.model, data, run.adapter)
-  const clock = new VirtualClock()
-  const end = new EndWatch(clock)
   const short = shortened(file)
   // A recipe chooses its rounds by the end of the run, so it is told the real one, and is stopped early.
   const isCutOff = recipeChooses(run, 'localSteps')
   const { loss: _, ...whole } = run.stop
   let tuned: Pick<Tuned, 'localSteps' | 'teams'> = { localSteps: run.localSteps }
   let isOver = false
-  const record = (one: EventRecord) => {
-    records.push(one)
+  const steer = (one: EventRecord, swarm: SimulatedSwarm) => {
     if (one.type === 'tuned' && !isOver)
       tuned = {
         localSteps: one.localSteps,
@@ -103,21 +99,15 @@ export async function forecast(
     ) {
       isOver = true
       const stop = { ...short, versions: Math.min(short.versions, one.version) }
-      clock.after(0, () => 'ask' in swarm && swarm.ask(one.peer, stop))
+      swarm.clock.after(0, () => swarm.ask(one.peer, stop))
     }
-    end.heard(one)
-    faults?.heard(one)
   }
   const scale = model.layout.size / dimensions
   const task = new StandInTask(run.seed)
   const figures = { ...(data.figures ?? figuresOf(run, model)), model, realParameters: model.layout.size }
   const inner = file.peers.length > maxPeersWithSharedSteps ? { ...run.inner, shareSteps: false } : run.inner
   const shortFile = { ...file, run: { ...run, inner, stop: isCutOff ? whole : short } }
-  const swarm = virtualSwarm(shortFile, { figures, task, record, clock, scale })
-  const faults = faultsOf(file).length === 0 ? null : new VirtualFaults(file, swarm, () => {})
-  startAll(file, swarm)
-  await clock.run(undefined, end.isOver)
-  reportFinalAccounts(file, swarm, { clock, record })
+  await play(shortFile, { figures, task, scale, steer, record: (one) => records.push(one) })
   return { ...forecastOf(records, file, figures.epochPlan), ...tuned }
 }
 

@@ -14,11 +14,7 @@ export class InputDigests {
   readonly #known = new Map([builtinName, ...builtinTokenizers].map((name) => [name, name]))
 
   at(path: string): string {
-    const known = this.#known.get(path)
-    if (known !== undefined) return known
-    const content = contentAt(path)
-    this.#known.set(path, content)
-    return content
+    return this.#known.getOrInsertComputed(path, contentAt)
   }
 }
 

@@ -161,12 +161,7 @@ function curveOf(
   beganAt: number,
   tokensAfter: (updates: number) => number,
 ): readonly Point[] {
-  const madeAt = new Map(
-    firstOf(recordsOf(records, 'applied'), ({ version }) => version).map((record) => [
-      record.version,
-      timeOf(record),
-    ]),
-  )
+  const madeAt = new Map(work.map((record) => [record.version, timeOf(record)]))
   const validated = new Map(recordsOf(records, 'validated').map(({ version, loss }) => [version, loss]))
   const contributed = firstOf(recordsOf(records, 'contributed'), ({ assignment }) => assignment)
   const wentBack = new Set(changesIn(records).map(({ version }) => version + 1))

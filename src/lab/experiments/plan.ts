@@ -39,22 +39,20 @@ export interface Next {
 }
 
 export class Plan {
-  readonly #sweep: Sweep
-  readonly #by: string
   readonly #runs = new Map<string, Run>()
   readonly #contents = new InputDigests()
   readonly #relatives = new EquivalentRuns()
 
   /** @param by identifies what computes the runs; results from anything else are not reused */
-  constructor(sweep: Sweep, by: string) {
-    this.#sweep = sweep
-    this.#by = by
-  }
+  constructor(
+    private readonly sweep: Sweep,
+    private readonly by: string,
+  ) {}
 
   /** @param done the measures of complete runs by key */
   next(done: ReadonlyMap<string, Measures>): Next {
-    const pass = new PlanningPass(this.#sweep, done, this.#run)
-    const results = this.#sweep.settings.map((setting) => pass.result(setting))
+    const pass = new PlanningPass(this.sweep, done, this.#run)
+    const results = this.sweep.settings.map((setting) => pass.result(setting))
     return {
       results: results.filter((result) => result !== null),
       wanted: [...pass.wanted.values()],
@@ -69,11 +67,11 @@ export class Plan {
   }
 
   /** Creates the run of a configuration, or returns the existing one. */
-  readonly #run = (values: Values, words: string): Run => {
-    const name = canonicalJson(values)
-    const known = this.#runs.get(name)
-    if (known !== undefined) return known
-    const { warmStart } = this.#sweep
+  readonly #run = (values: Values, words: string): Run =>
+    this.#runs.getOrInsertComputed(canonicalJson(values), () => this.#newRun(values, words))
+
+  #newRun(values: Values, words: string): Run {
+    const { warmStart } = this.sweep
     const startsAnew = warmStart === null || 'run.warmStart' in values
     const startsFrom = startsAnew
       ? null
@@ -81,13 +79,12 @@ export class Plan {
           { ...warmStartValues(values, warmStart), 'run.warmStart': null },
           `warm start, seed ${values['run.seed']}`,
         )
-    const run = runOf(this.#sweep.configure(values), {
+    const run = runOf(this.sweep.configure(values), {
       words,
       startsFrom,
-      by: this.#by,
+      by: this.by,
       contents: this.#contents,
     })
-    this.#runs.set(name, run)
     this.#relatives.add(run)
     return run
   }
@@ -109,12 +106,7 @@ class PlanningPass {
 
   /** The result of a row. If anything is missing, returns null and schedules the missing runs. */
   result(setting: Setting): Result | null {
-    const name = settingLabel(setting)
-    const known = this.#results.get(name)
-    if (known !== undefined) return known
-    const result = this.#work(setting)
-    this.#results.set(name, result)
-    return result
+    return this.#results.getOrInsertComputed(settingLabel(setting), () => this.#work(setting))
   }
 
   #work(setting: Setting): Result | null {

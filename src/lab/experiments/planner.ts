@@ -1,6 +1,7 @@
 // Finds the length of rounds, codec and layout that keep given devices busy on given links. For each codec
 // and layout it looks for the shortest sufficient rounds.
 
+import { setImmediate } from 'node:timers/promises'
 import { recipeChooses } from '../../protocol/recipe/choices.js'
 import { isSet } from '../../protocol/swarmfile/combinations.js'
 import { secondsPerStep } from '../../protocol/swarmfile/devices.js'
@@ -79,7 +80,8 @@ export async function planRun(
   data: PlannedData,
   progress: (share: number) => void = () => {},
 ): Promise<RunPlan> {
-  const forecastLater = (one: SwarmFile) => afterYield(() => forecast(one, data))
+  // Yields to the event loop first, so that interrupts and progress are handled between computations.
+  const forecastLater = (one: SwarmFile) => setImmediate().then(() => forecast(one, data))
   const own = await forecastLater(file)
   const needs = needsOf(file, own, data)
   const layouts = layoutsOf(file)
@@ -234,9 +236,3 @@ const better = (a: Choice, b: Choice): number =>
   Number(b.isOwn === true) - Number(a.isOwn === true) ||
   codecs.indexOf(a.codec as (typeof codecs)[number]) - codecs.indexOf(b.codec as (typeof codecs)[number]) ||
   Number(a.layout !== 'flat') - Number(b.layout !== 'flat')
-
-/** Yields to the event loop first, so that interrupts and progress are handled between computations. */
-async function afterYield<Result>(work: () => Promise<Result>): Promise<Result> {
-  await new Promise((resolve) => setImmediate(resolve))
-  return work()
-}

@@ -81,28 +81,25 @@ interface Line extends Pick<Law, 'method' | 'clusters' | 'by' | 'at'> {
 }
 
 function linesOf(points: readonly Point[]): readonly Line[] {
-  const ofMethods = [...new Set(points.map(({ method }) => method))].map((method) =>
-    points.filter((point) => point.method === method),
-  )
+  const ofMethods = [...Map.groupBy(points, ({ method }) => method).values()]
   const ofClusters = ofMethods.flatMap((some) => groupsOf(some, ({ clusters }) => clusters))
   return ofClusters.flatMap((own) => {
     const { method, clusters } = own[0]
+    const lineBy = (by: Amount, at: Law['at'], points: readonly Point[]) => ({
+      method,
+      clusters,
+      by,
+      at,
+      points,
+    })
     const lines: readonly Line[] = [
-      ...groupsOf(own, amounts.tokens).map((some) => ({
-        method,
-        clusters,
-        by: 'size' as const,
-        at: { tokens: some[0].tokens },
-        points: sorted(some, amounts.size),
-      })),
-      ...groupsOf(own, amounts.size).map((some) => ({
-        method,
-        clusters,
-        by: 'tokens' as const,
-        at: { size: some[0].size },
-        points: sorted(some, amounts.tokens),
-      })),
-      { method, clusters, by: 'compute', at: null, points: frontierOf(own) },
+      ...groupsOf(own, amounts.tokens).map((some) =>
+        lineBy('size', { tokens: some[0].tokens }, sorted(some, amounts.size)),
+      ),
+      ...groupsOf(own, amounts.size).map((some) =>
+        lineBy('tokens', { size: some[0].size }, sorted(some, amounts.tokens)),
+      ),
+      lineBy('compute', null, frontierOf(own)),
     ]
     return lines.filter((line) => new Set(line.points.map(amounts[line.by])).size >= 2)
   })

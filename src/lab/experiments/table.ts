@@ -98,12 +98,7 @@ const column = (title: string, spare: number, text: Text): Column<Row> => ({
   spare,
   text,
 })
-const words = (title: string, spare: number, text: Text): Column<Row> => ({
-  title,
-  align: 'left',
-  spare,
-  text,
-})
+const words: typeof column = (...given) => ({ ...column(...given), align: 'left' })
 
 function columnsOf(rows: readonly Row[]): readonly Column<Row>[] {
   const axes = Object.keys(rows[0]?.settings ?? {})

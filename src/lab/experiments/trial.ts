@@ -13,7 +13,6 @@ import { cachedBase } from '../../peer/pretrained/base-file.js'
 import { runFigures, trainerSetup, withReplaySetup } from '../../peer/setup.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import { versionPath } from '../../peer/store/versioned-files.js'
-import type { EventRecord } from '../../protocol/core/reports.js'
 import type { SiteDataset } from '../../protocol/outer/site-shares.js'
 import type { Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
 import type { RunRecord } from '../../protocol/records.js'
@@ -21,8 +20,6 @@ import { runIdOf } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { PeerConfig, SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { type OpenTrainer, openTrainer } from '../../training/engine/threads/thread-trainer.js'
-import { faultsOf } from '../faults/schedule.js'
-import { VirtualClock } from '../simulator/clock.js'
 import { RealTask } from '../simulator/real-task.js'
 import {
   engineOf,
@@ -32,17 +29,9 @@ import {
   withResults,
 } from './schedule-fingerprint.js'
 import { loadTexts } from './texts.js'
-import { VirtualFaults } from './virtual/virtual-faults.js'
+import { play } from './virtual/play.js'
 import { timeAt } from './virtual/virtual-records.js'
-import {
-  EndWatch,
-  introduce,
-  reportFinalAccounts,
-  startAll,
-  type VirtualRun,
-  type VirtualSwarm,
-  virtualSwarm,
-} from './virtual/virtual-swarm.js'
+import { introduce, type VirtualRun, type VirtualSwarm } from './virtual/virtual-swarm.js'
 
 /** The part of a trainer that a trial uses. */
 export type TrialTrainer = Pick<Trainer, 'info' | 'initial' | 'restore' | 'train' | 'evaluate' | 'close'>
@@ -171,7 +160,15 @@ async function compute(trial: Trial, record: TrialOptions['record']): Promise<vo
     const siteData = texts.map(({ text }, at) => text && { text, task: tasks[at] })
     const write = folder === undefined ? undefined : writerOf(trial, folder)
     introduce(file, { ...run, engine: trainer.info, record })
-    await play(file, { figures: run.figures, task: tasks[0], siteData, write, record, signal })
+    await play(file, {
+      figures: run.figures,
+      task: tasks[0],
+      siteData,
+      write,
+      record,
+      recordFault: record,
+      signal,
+    })
   } finally {
     for (const trainer of trainers) await trainer.close()
     for (const stream of trial.streams) await stream?.close()
@@ -187,26 +184,8 @@ async function predict({ file, run: { figures }, options: { folder, signal } }: 
     folder === undefined
       ? undefined
       : async (version: Version) => versionPath(runPaths(folder).checkpoints, version)
-  await play(file, { figures, task, write, record, signal })
+  await play(file, { figures, task, write, record, recordFault: record, signal })
   return records
-}
-
-async function play(
-  file: SwarmFile,
-  { record, signal, ...parts }: Omit<VirtualSwarm, 'clock'> & Pick<TrialOptions, 'record' | 'signal'>,
-): Promise<void> {
-  const clock = new VirtualClock()
-  const end = new EndWatch(clock)
-  const heard = (one: EventRecord) => {
-    record(one)
-    end.heard(one)
-    faults?.heard(one)
-  }
-  const swarm = virtualSwarm(file, { ...parts, clock, record: heard })
-  const faults = faultsOf(file).length === 0 ? null : new VirtualFaults(file, swarm, record)
-  startAll(file, swarm)
-  await clock.run(undefined, end.isOver, signal)
-  reportFinalAccounts(file, swarm, { clock, record })
 }
 
 function writerOf({ file, run }: Trial, folder: string): VirtualSwarm['write'] {

@@ -6,29 +6,13 @@ export interface Conditions {
   /** `silent`: bytes are held back without any error. `broken`: connections are reset and new ones refused. */
   readonly flow: 'open' | 'silent' | 'broken'
   readonly delayMs: number
-  /** Shared by all connections in this direction. */
-  readonly bytesPerSecond: number
 }
 
-export const normalConditions: Conditions = {
-  flow: 'open',
-  delayMs: 0,
-  bytesPerSecond: Number.POSITIVE_INFINITY,
-}
+export const normalConditions: Conditions = { flow: 'open', delayMs: 0 }
 
 /** The emulated link from one peer to another. */
 export class Link {
   conditions = normalConditions
-  /** When the last accepted byte will have left, given the rate; in ms of the monotonic clock. */
-  #freeAtMs = 0
-
-  /** When bytes sent now will arrive at the other end. */
-  arrivalMs(bytes: number): number {
-    const nowMs = performance.now()
-    const { bytesPerSecond, delayMs } = this.conditions
-    this.#freeAtMs = Math.max(this.#freeAtMs, nowMs) + (bytes / bytesPerSecond) * 1000
-    return this.#freeAtMs + delayMs
-  }
 }
 
 /** Bytes in flight before the sender has to wait. */
@@ -84,7 +68,7 @@ export class Lane {
   }
 
   #take(bytes: Buffer): void {
-    this.#parcels.push({ bytes, arrivesMs: this.link.arrivalMs(bytes.length) })
+    this.#parcels.push({ bytes, arrivesMs: performance.now() + this.link.conditions.delayMs })
     this.#bytes += bytes.length
     if (this.#bytes > onTheWayBytes) this.from.pause()
     this.pump()

@@ -1,8 +1,8 @@
 // A network of local TCP proxies, one for each ordered pair of peers. Traffic between any two peers can be cut,
-// silenced, delayed and slowed down, separately for each direction.
+// silenced and delayed, separately for each direction.
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
-import { type Conditions, Lane, Link, normalConditions } from './lane.js'
+import { type Conditions, Lane, Link } from './lane.js'
 
 const host = '127.0.0.1'
 
@@ -42,12 +42,6 @@ export class FaultyNetwork {
   change(from: string, to: string, conditions: Partial<Conditions>): void {
     const link = this.#link(from, to)
     link.conditions = { ...link.conditions, ...conditions }
-    for (const connection of this.#connections) this.#conditionsChanged(connection)
-  }
-
-  /** Restores normal conditions between all peers. */
-  heal(): void {
-    for (const link of this.#links.values()) link.conditions = normalConditions
     for (const connection of this.#connections) this.#conditionsChanged(connection)
   }
 
@@ -109,11 +103,7 @@ export class FaultyNetwork {
   }
 
   #link(from: string, to: string): Link {
-    const known = this.#links.get(key(from, to))
-    if (known !== undefined) return known
-    const link = new Link()
-    this.#links.set(key(from, to), link)
-    return link
+    return this.#links.getOrInsertComputed(key(from, to), () => new Link())
   }
 }
 

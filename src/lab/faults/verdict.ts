@@ -49,8 +49,7 @@ function twoLeaders(records: readonly RunRecord[]): string[] {
   const leaderOf = new Map<number, RecordOf<'leader'>>()
   return recordsOf(records, 'leader').flatMap((record) => {
     const { term, id, leader } = record
-    const first = leaderOf.get(term) ?? record
-    leaderOf.set(term, first)
+    const first = leaderOf.getOrInsert(term, record)
     return first.id === id ? [] : [`term ${term} was led by ${first.leader} and by ${leader}`]
   })
 }
@@ -82,11 +81,7 @@ interface Digests {
 function unequalDigests(records: readonly RunRecord[]): string[] {
   const known = new Map<number, Digests>()
   return recordsOf(heldSinceRecovery(records), 'digest').flatMap(({ peer, version, digest, stateDigest }) => {
-    const first = known.get(version)
-    if (first === undefined) {
-      known.set(version, { peer, digest, stateDigest })
-      return []
-    }
+    const first = known.getOrInsert(version, { peer, digest, stateDigest })
     const differs = (a: string | null, b: string | null) => a !== null && b !== null && a !== b
     const state = first.stateDigest
     first.stateDigest ??= stateDigest
@@ -100,8 +95,7 @@ function unequalDigests(records: readonly RunRecord[]): string[] {
 function appliedTwice(records: readonly RunRecord[]): string[] {
   const versionOf = new Map<string, number>()
   return appliedRounds(sinceRecovery(records)).flatMap(({ assignment, worker, version }) => {
-    const first = versionOf.get(assignment) ?? version
-    versionOf.set(assignment, first)
+    const first = versionOf.getOrInsert(assignment, version)
     if (first === version) return []
     return [`${assignment} of ${worker} was applied twice, as version ${first} and as version ${version}`]
   })
@@ -163,10 +157,9 @@ function ledgerConflicts(records: readonly RunRecord[]): string[] {
   const at = new Map<number, LogPosition>()
   const found: string[] = []
   for (const { peer, index, term, version, assignment } of recordsOf(sinceRecovery(records), 'applied')) {
-    const first = at.get(index)
     const what = `${assignment} in term ${term} as version ${version}`
-    if (first === undefined) at.set(index, { peer, term, version, what })
-    else if (first.what !== what)
+    const first = at.getOrInsert(index, { peer, term, version, what })
+    if (first.what !== what)
       found.push(`entry ${index} applies ${first.what} on ${first.peer}, but ${what} on ${peer}`)
   }
   const places = [...at].sort(([a], [b]) => a - b)

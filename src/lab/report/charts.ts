@@ -156,11 +156,7 @@ const clusterDistance = 130
 
 type Coordinates = { readonly x: number; readonly y: number }
 
-/**
- * The peers around their clusters, sized by their share of the local steps.
- *
- * @param number of this plot, if there are several
- */
+/** The peers around their clusters, sized by their share of the local steps. */
 export function topologyChart({ clusters, peers }: Topology): Chart {
   const line = (a: Coordinates, b: Coordinates) => ({ x: a.x, y: a.y, x2: b.x, y2: b.y })
   const lines = clusters.flatMap((cluster, at) => [

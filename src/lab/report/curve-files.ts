@@ -4,11 +4,11 @@ import { mkdir, readdir, rm, rmdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import Papa from 'papaparse'
 import { glob } from 'tinyglobby'
+import { changeMetrics, headerEvent, metricEvents } from '../../peer/history/tensorboard-format.js'
 import { usualMode, writeFileAtomically } from '../../peer/store/atomic.js'
 import { clean } from '../../views/format/format.js'
-import { metricNames } from './curves.js'
+import { type Curves, metricNames } from './curves.js'
 import type { Subject } from './subjects.js'
-import { eventFile } from './tensorboard.js'
 
 export function csvOf(subjects: readonly Subject[]): string {
   const points = subjects.flatMap(({ curves }) => curves.flatMap((ofSeed) => ofSeed.points))
@@ -61,6 +61,18 @@ export async function writeEvents(subjects: readonly Subject[], folder: string):
       )
     }
   }
+}
+
+function eventFile({ beganAt, points, changes }: Curves): readonly Uint8Array[] {
+  const marks = changes.map((change) => ({ ...change.point, metrics: changeMetrics(change) }))
+  const events = [...points, ...marks].flatMap((point) =>
+    metricEvents(
+      beganAt / 1000 + point.seconds,
+      { by_steps: point.updates, by_tokens: point.tokens },
+      point.metrics,
+    ),
+  )
+  return [headerEvent(beganAt / 1000), ...events]
 }
 
 /** Fits the 255 bytes of a file name in any script. */

@@ -1,6 +1,6 @@
 // Extracts the rounds of a run from its records: who trained what, and when.
 import { appliedRounds, type RunRecord, recordsOf, timeOf } from '../../protocol/records.js'
-import { minimum } from '../experiments/statistics.js'
+import { maximum, minimum } from '../experiments/statistics.js'
 
 export interface TrainedRound {
   readonly worker: string
@@ -39,7 +39,7 @@ export function roundsOf(records: readonly RunRecord[]): readonly TrainedRound[]
 /** The share of applied rounds with each staleness, from 0 to the maximum. */
 export function stalenessShares(rounds: readonly TrainedRound[]): readonly number[] {
   const applied = rounds.flatMap(({ staleness }) => staleness ?? [])
-  const shares = new Array<number>(Math.max(0, ...applied.map((staleness) => staleness + 1))).fill(0)
+  const shares = new Array<number>(Math.max(0, maximum(applied) + 1)).fill(0)
   for (const staleness of applied) shares[staleness] += 1 / applied.length
   return shares
 }

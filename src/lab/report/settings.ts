@@ -1,6 +1,7 @@
 // The settings of runs by their dotted keys, and those in which they differ.
 
 import { isObject } from '../../base/records.js'
+import { toTwoDigits } from '../../base/statistics.js'
 import type { EventRecord, Tuned } from '../../protocol/core/reports.js'
 import { recordsOf } from '../../protocol/records.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
@@ -45,16 +46,15 @@ export function recordedSettings(records: readonly EventRecord[]): Settings {
 function chosenIn({ inner, outer, validation }: Partial<RunConfig>, choice: Tuned | null): Settings {
   if (choice === null) return {}
   const { method, innerRate, localSteps, validateEvery: everyVersions, outer: step } = choice
-  const rounded = (value: number) => Number(value.toPrecision(2))
   return {
     localSteps,
     validation: { ...validation, everyVersions },
-    ...(method !== 'loop' && { inner: { ...inner, method, learningRate: rounded(innerRate) } }),
+    ...(method !== 'loop' && { inner: { ...inner, method, learningRate: toTwoDigits(innerRate) } }),
     ...(step && {
       outer: {
         ...outer,
-        learningRate: rounded(step.rate),
-        momentum: rounded(step.momentum),
+        learningRate: toTwoDigits(step.rate),
+        momentum: toTwoDigits(step.momentum),
         bufferSize: step.bufferSize,
       },
     }),

@@ -34,11 +34,10 @@ export class Vocabulary {
 
   /** @param names of several spellings, the first stands for all */
   constructor(names: Iterable<string>) {
-    for (const name of names)
-      if (!this.#bySpelling.has(folded(name))) this.#bySpelling.set(folded(name), name)
+    for (const name of names) this.#bySpelling.getOrInsert(folded(name), name)
     const phrases = this.names.map((name) => ({ words: wordsOf(name), name }))
     for (const phrase of phrases.sort((a, b) => b.words.length - a.words.length))
-      this.#phrases.set(phrase.words[0], [...(this.#phrases.get(phrase.words[0]) ?? []), phrase])
+      this.#phrases.getOrInsert(phrase.words[0], []).push(phrase)
   }
 
   get names(): string[] {

@@ -47,8 +47,7 @@ interface KeptRound extends SavedRound {
 
 interface Write {
   readonly run: () => void
-  readonly done: () => void
-  cancel: () => void
+  readonly cancel: () => void
 }
 
 export class VirtualDisk implements DurablePayloads, DurableEntries, DurableSnapshots<Snapshot> {
@@ -233,22 +232,22 @@ export class VirtualDisk implements DurablePayloads, DurableEntries, DurableSnap
     this.best = null
   }
 
-  /** Resolves once the process learns that the change is durable; never if the process dies first. */
+  /**
+   * Resolves once the process learns that the change is durable; never if the process dies first.
+   * @param ms duration on a fast disk
+   */
   #durable(change: (content: Content) => void, ms = flushMs): Promise<void> {
-    return new Promise((resolve) => this.#write(() => this.heard(resolve), change, ms))
-  }
-
-  /** @param ms duration on a fast disk */
-  #write(done: () => void, change: (content: Content) => void, ms = flushMs): void {
+    const { promise, resolve } = Promise.withResolvers<void>()
     const { now } = this.clock
     this.#freeAt = Math.max(this.#freeAt, now) + ms * this.slowness
-    const write: Write = { run: () => change(this.#content), done, cancel: () => {} }
-    write.cancel = this.clock.after(this.#freeAt - now, () => {
+    const run = () => change(this.#content)
+    const cancel = this.clock.after(this.#freeAt - now, () => {
       this.#pending.shift()
-      write.run()
-      done()
+      run()
+      this.heard(resolve)
     })
-    this.#pending.push(write)
+    this.#pending.push({ run, cancel })
+    return promise
   }
 }
 

@@ -41,11 +41,6 @@ const retryMs = 500
 /** A real worker dials three, and is dialed by as many. */
 const neighbours = 6
 
-export interface NetworkEvents {
-  connected(peer: SimulatedPeer, other: SimulatedPeer): void
-  disconnected(peer: SimulatedPeer, other: PeerId): void
-}
-
 export class VirtualNetwork {
   /** Pairs of sender and receiver between which no messages get through. */
   readonly #blocked = new Set<string>()
@@ -65,7 +60,6 @@ export class VirtualNetwork {
     /** Returns a new random number in [0, 1) with every call. */
     private readonly roll: () => number,
     private readonly peers: ReadonlyMap<PeerId, SimulatedPeer>,
-    private readonly events: NetworkEvents,
     /** Links from a swarm file, which take precedence over the model. */
     private readonly lines: LinkQueues,
   ) {}
@@ -128,19 +122,6 @@ export class VirtualNetwork {
     return inReach.sort((a, b) => distance(a) - distance(b))
   }
 
-  /** The nearest donor that has the content. */
-  holder<T>(
-    peer: SimulatedPeer,
-    donors: readonly PeerId[],
-    heldBy: (donor: SimulatedPeer) => T | undefined,
-  ): { readonly donor: SimulatedPeer; readonly held: T } | undefined {
-    for (const donor of this.nearest(peer, donors)) {
-      const held = heldBy(donor)
-      if (held !== undefined) return { donor, held }
-    }
-    return undefined
-  }
-
   /** Subscribers of a topic that receive messages from `from`. */
   subscribers(from: SimulatedPeer, topic: Topic): SimulatedPeer[] {
     return this.alive().filter(
@@ -158,16 +139,13 @@ export class VirtualNetwork {
     this.#count(from, to, 'control', bytes)
     const arrive = () => {
       const { now } = this.clock
-      const latest = this.#arrivals.get(from) ?? new Map<SimulatedPeer, number>()
+      const latest = this.#arrivals.getOrInsertComputed(from, () => new Map())
       const arrivesMs = Math.max(now + this.#delayMs(from, to), latest.get(to) ?? 0)
-      this.#arrivals.set(from, latest.set(to, arrivesMs))
+      latest.set(to, arrivesMs)
       this.clock.after(arrivesMs - now, deliver)
     }
-    if (!this.#isBlocked(from, to)) return arrive()
-    const direction = key(from, to)
-    const held = this.#held.get(direction) ?? []
-    held.push(arrive)
-    this.#held.set(direction, held)
+    if (this.#isBlocked(from, to)) this.#held.getOrInsert(key(from, to), []).push(arrive)
+    else arrive()
   }
 
   /** Sends bulk data that nobody has requested. It is lost if the way is blocked. */
@@ -235,9 +213,8 @@ export class VirtualNetwork {
     to.meter.received(transfer)
   }
 
-  /** Two peers behind NAT cannot connect. In a crowd, a plain worker has only a few others as neighbours. */
+  /** In a crowd, a plain worker has only a few others as neighbours. */
   #mayConnect({ device: a }: SimulatedPeer, { device: b }: SimulatedPeer): boolean {
-    if (a.behindNat === true && b.behindNat === true) return false
     if (this.peers.size <= maxFullMesh || a.role !== 'worker' || b.role !== 'worker') return true
     const words = [a.name, b.name].sort().join(' ')
     return uniform(0, ...Array.from(words, (letter) => letter.charCodeAt(0))) < neighbours / this.peers.size
@@ -250,10 +227,10 @@ export class VirtualNetwork {
       if (this.isConnected(a, b) || !this.#isOpen(a, b) || !this.#mayConnect(a, b)) return
       // A peer that was turned away has exited. Its state is only kept to be inspected.
       if (a.outcome === 'turned-away' || b.outcome === 'turned-away') return
-      this.#link(a, b)
-      this.#link(b, a)
-      this.events.connected(a, b)
-      this.events.connected(b, a)
+      this.#connections.getOrInsert(a, new Set()).add(b)
+      this.#connections.getOrInsert(b, new Set()).add(a)
+      a.memory?.connected(b.id)
+      b.memory?.connected(a.id)
     })
   }
 
@@ -270,13 +247,9 @@ export class VirtualNetwork {
       const { id } = other
       if (memory === null) continue
       this.clock.after(inMs, () => {
-        if (peer.memory === memory && !this.isConnected(peer, other)) this.events.disconnected(peer, id)
+        if (peer.memory === memory && !this.isConnected(peer, other)) memory.disconnected(id)
       })
     }
-  }
-
-  #link(from: SimulatedPeer, to: SimulatedPeer): void {
-    this.#connections.set(from, (this.#connections.get(from) ?? new Set()).add(to))
   }
 
   #isBlocked(from: SimulatedPeer, to: SimulatedPeer): boolean {

@@ -68,9 +68,7 @@ export class OuterSteps {
 
   readonly #sha256 = (bytes: Uint8Array): Hash => {
     if (bytes.byteLength < bytes.buffer.byteLength) return sha256(bytes)
-    const digest = this.#digests.get(bytes.buffer) ?? sha256(bytes)
-    this.#digests.set(bytes.buffer, digest)
-    return digest
+    return this.#digests.getOrInsertComputed(bytes.buffer, () => sha256(bytes))
   }
 
   /** Flips a bit of the parameters, as rare memory errors do. */

@@ -24,8 +24,6 @@ export interface Device extends Pace {
   readonly cluster: string
   /** `replica` by default. */
   readonly role?: Role
-  /** Two peers that are both behind NAT cannot connect to each other. */
-  readonly behindNat?: boolean
   /** Its speed is unknown until its first round is done, like that of a user's own loop. */
   readonly isUncalibrated?: boolean
   /** Has no memory to spare for shared steps. */
@@ -70,9 +68,6 @@ export interface Memory {
   close(): void
 }
 
-/** Opens a process with the content of its disk and its initial snapshots. */
-export type Open = (setup: PeerSetup, snapshots: Memory['snapshots']) => Omit<Memory, 'snapshots'>
-
 export class SimulatedPeer {
   memory: Memory | null = null
   outcome: string | null = null
@@ -102,15 +97,18 @@ export class SimulatedPeer {
    * Starts the process, for the first time or from its disk.
    *
    * @param first the initial snapshot of the run
-   * @param open opens the process, which executes the decisions of the core
+   * @param open opens the process with its initial snapshots
    */
-  boot(setup: PeerSetup, first: Snapshot, open: Open): void {
-    const { disk } = this
-    const kept = heldOn(disk, setup, first)
+  boot(
+    setup: PeerSetup,
+    first: Snapshot,
+    open: (setup: PeerSetup, snapshots: Memory['snapshots']) => Memory,
+  ): void {
+    const kept = heldOn(this.disk, setup, first)
     this.outcome = null
     this.paused = null
     const snapshots = new Map(kept === null ? [] : [[kept.held.ledger.version, kept.snapshot]])
-    this.memory = Object.assign(open({ ...setup, held: kept?.held ?? null }, snapshots), { snapshots })
+    this.memory = open({ ...setup, held: kept?.held ?? null }, snapshots)
   }
 
   /** Crashes the process: memory and timers are lost, but the disk remains. */

@@ -50,7 +50,7 @@ export function openProcess(
   peer: SimulatedPeer,
   setup: PeerSetup,
   snapshots: Memory['snapshots'],
-): Omit<Memory, 'snapshots'> {
+): Memory {
   const { clock, processes, invariants, outerSteps } = parts
   const { disk, device } = peer
   const mesh = new VirtualMesh(peer, parts)
@@ -125,7 +125,7 @@ export function openProcess(
   }, fail)
   const tell = (event: NewEvent) => processes.tell(peer, event)
   return {
-    ...{ driver, mesh, contributions, serve },
+    ...{ driver, mesh, contributions, serve, snapshots },
     begin: (speed) => {
       const holding = [...disk.contributions.values()].map(({ manifest }) => manifest)
       tell({ type: 'started', speed, holding, apart: disk.apart })

@@ -1,13 +1,15 @@
 // Computes real gradients for a simulation. One engine trains for all workers in turn, and each worker has
 // its own inner optimizer state.
+
 import { copyOf } from '../../base/vectors.js'
+import { inTurn } from '../../peer/runtime/in-turn.js'
 import type { InnerState, Round, Trainer } from '../../protocol/ports/trainer.js'
 import type { SimulatedTask, TrainedRound, Validation } from './task.js'
 
 export class RealTask implements SimulatedTask {
   readonly takesHalfSteps = true
-  /** The latest operation; the engine can only do one at a time. */
-  #last: Promise<unknown> = Promise.resolve()
+  /** The engine can only do one operation at a time. */
+  readonly #inTurn = inTurn()
 
   constructor(
     private readonly trainer: Pick<Trainer, 'restore' | 'train' | 'evaluate'>,
@@ -46,11 +48,5 @@ export class RealTask implements SimulatedTask {
   #fresh(): InnerState {
     const { length } = this.theta
     return { m: new Float32Array(length), v: new Float32Array(length), updates: 0 }
-  }
-
-  #inTurn<Result>(task: () => Promise<Result>): Promise<Result> {
-    const result = this.#last.then(task)
-    this.#last = result.catch(() => {})
-    return result
   }
 }

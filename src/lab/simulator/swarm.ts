@@ -40,7 +40,6 @@ export class SimulatedSwarm {
   readonly #byId = new Map<PeerId, SimulatedPeer>()
   /** Shared by all processes. */
   readonly #parts: ProcessParts
-  readonly #processes: Processes
   readonly #figures: SwarmFigures
   readonly #founder: PeerId
   readonly #outerSteps: OuterSteps
@@ -70,16 +69,11 @@ export class SimulatedSwarm {
     this.#first = firstSnapshot(this.task.initial(), ledger, run, sha256)
     this.#outerSteps = new OuterSteps(run)
     this.invariants = new Invariants(this.#first, this.#outerSteps, this.#byId, run)
-    const events = {
-      connected: (peer: SimulatedPeer, other: SimulatedPeer) => peer.memory?.connected(other.id),
-      disconnected: (peer: SimulatedPeer, other: PeerId) => peer.memory?.disconnected(other),
-    }
     const { lines = new LinkQueues() } = options
-    this.network = new VirtualNetwork(network, this.clock, roll, this.#byId, events, lines)
-    this.#processes = new Processes(this.clock, roll, (peer, event) => this.handle(peer, event))
+    this.network = new VirtualNetwork(network, this.clock, roll, this.#byId, lines)
     this.#parts = {
       clock: this.clock,
-      processes: this.#processes,
+      processes: new Processes(this.clock, roll, (peer, event) => this.handle(peer, event)),
       invariants: this.invariants,
       task: this.task,
       network: this.network,

@@ -143,7 +143,7 @@ describe('The proxies between peers', () => {
     call('c', 1).socket.write('round trip')
     await b.hears('round trip')
     assert.equal(b.callers.length, 1)
-    network.heal()
+    network.change('b', 'a', { flow: 'open' })
     await b.hears('patience')
   })
 
@@ -155,18 +155,6 @@ describe('The proxies between peers', () => {
     await b.hears('three')
     assert.equal(b.heard, 'one two three')
     assert.ok(performance.now() - start >= 79)
-  })
-
-  it('limit the rate of all connections over a link together', async () => {
-    network.change('a', 'b', { bytesPerSecond: 400_000 })
-    const start = performance.now()
-    for (const end of ['x', 'y']) {
-      const bulk = call('a')
-      bulk.socket.write(Buffer.alloc(20_000))
-      bulk.socket.write(end)
-    }
-    await Promise.all([b.hears('x'), b.hears('y')])
-    assert.ok(performance.now() - start >= 95, 'two times 20 kB at 400 kB/s take 100 ms')
   })
 
   it('forward the end of a connection, and the absence of a peer', async () => {

@@ -95,6 +95,10 @@ describe('The rounds of a run', () => {
       [33, 33, 33],
     )
   })
+
+  it('may be more than a call can have arguments', () => {
+    assert.equal(stalenessShares(new Array(500_000).fill(rounds[1])).length, 3)
+  })
 })
 
 describe('The clusters of a run', () => {

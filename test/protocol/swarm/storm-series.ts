@@ -2,14 +2,49 @@
 
 import assert from 'node:assert/strict'
 import { coverageLines } from '../../../src/cli/commands/storm.js'
-import { added, type Coverage, entryKinds, roleChanges } from '../../../src/lab/simulator/storms/coverage.js'
+import { added, type Coverage } from '../../../src/lab/simulator/storms/coverage.js'
 import { faultKinds, slowdownFault } from '../../../src/lab/simulator/storms/faults.js'
 import { lieKinds } from '../../../src/lab/simulator/storms/lies.js'
 import { replay } from '../../../src/lab/simulator/storms/replay.js'
+import { roles } from '../../../src/lab/simulator/storms/role-changes.js'
 import { firstSeedWithTeams } from '../../../src/lab/simulator/storms/scenario.js'
 import { hangingFault } from '../../../src/lab/simulator/storms/storm.js'
 import { type StormsResult, storms } from '../../../src/lab/simulator/storms/storm-pool.js'
-import { verdictKinds } from '../../../src/lab/simulator/storms/visitors.js'
+import type { Entry } from '../../../src/protocol/core/ledger/entries.js'
+import type { TicketVerdict } from '../../../src/protocol/ports/admission.js'
+
+/** All kinds of entries, each of which must occur in some storm. */
+const entryKinds: readonly Entry['kind'][] = [
+  'no-op',
+  'configure',
+  'redeem',
+  'admit',
+  'evict',
+  'revoke',
+  'assign',
+  'apply',
+  'refuse',
+  'expire',
+  'validate',
+  'limit',
+  'tune',
+  'split',
+  'finish',
+]
+
+const happenings = [
+  'snapshot installed',
+  'new leader met a round in progress',
+  'trained while nobody led',
+  'trained apart',
+  'averaged within a branch',
+  'returned from training apart',
+  'lost as it ended the run',
+] as const
+
+const roleChanges: readonly string[] = [...roles, ...happenings]
+
+const verdictKinds: readonly TicketVerdict[] = ['confirmed', 'unconfirmed', 'used-up', 'revoked']
 
 /**
  * Call this in a `describe`.

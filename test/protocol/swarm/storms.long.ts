@@ -20,7 +20,7 @@ describe('Storms in which users pause their peers', () => {
 describe('Storms that reach rare states of clusters and sites', () => {
   const seeds = [
     1_001_037, 1_001_145, 1_001_473, 1_001_676, 20_818_000_233, 20_818_001_326, 20_818_002_897,
-    20_819_001_692, 27_182_812_628, 27_182_817_629,
+    20_819_001_692, 27_182_812_628, 27_182_817_629, 95_993_396,
   ]
   for (const seed of seeds)
     it(`violate no invariant with seed ${seed}`, async () => assert.equal((await storm(seed)).broken, null))

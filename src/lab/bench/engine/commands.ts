@@ -22,12 +22,8 @@ export function engineCommand(engine: string, size: Size, threads: number, devic
     arguments: [
       '--expose-gc',
       script('engine-process.js'),
-      ...modelArguments(size),
-      `--threads=${threads}`,
-      `--engine=${engine}`,
-      ...deviceArgument(device),
+      JSON.stringify({ size, engine, device, threads }),
     ],
-    environment: {},
     remedy: 'choose another engine with --engine, or a smaller --size',
   }
 }
@@ -37,13 +33,7 @@ export function productsCommand(provider: Provider, threads: number, device: num
   return {
     label: 'ONNX Runtime',
     file: process.execPath,
-    arguments: [
-      script('products-process.js'),
-      `--provider=${provider}`,
-      `--threads=${threads}`,
-      ...deviceArgument(device),
-    ],
-    environment: {},
+    arguments: [script('products-process.js'), JSON.stringify({ provider, device: device ?? 0, threads })],
     remedy: 'use another engine with --engine',
   }
 }
@@ -55,7 +45,7 @@ export function torchCommand(
   threads: number,
   provider: Provider,
   device: number | null,
-): Command {
+): Required<Command> {
   const onGpu = provider !== 'cpu'
   const script = fileURLToPath(new URL('src/lab/bench/engine/torch-step.py', packageRoot))
   const given = [`--threads=${threads}`, `--device=${onGpu ? 'cuda' : 'cpu'}`]
@@ -73,7 +63,6 @@ export function pythonCommand(python: string, script: readonly string[]): Comman
     label: `PyTorch in ${python}`,
     file,
     arguments: [...given, ...script],
-    environment: {},
     remedy: 'use --python to name a Python that has PyTorch',
   }
 }
@@ -90,8 +79,6 @@ function modelArguments({ model, llama, batch }: Size): string[] {
     ...(llama === undefined ? [] : [`--key-heads=${llama.keyHeads}`, `--hidden=${llama.hidden}`]),
   ]
 }
-
-const deviceArgument = (device: number | null): string[] => (device === null ? [] : [`--device=${device}`])
 
 const script = (name: string): string => fileURLToPath(new URL(name, import.meta.url))
 

@@ -1,10 +1,13 @@
 // A process that is being measured. It is started for one row,
 // answers one request at a time, and is killed by its own id.
+
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import type * as z from 'zod'
+import { isObject } from '../../../base/records.js'
 import { UserError } from '../../../base/user-error.js'
+import { asJson } from '../../../data/chat/values.js'
 import { type Answers, answerSchemas, errorSchema, type Request } from '../messages.js'
 
 export interface Command {
@@ -12,7 +15,7 @@ export interface Command {
   readonly label: string
   readonly file: string
   readonly arguments: readonly string[]
-  readonly environment: NodeJS.ProcessEnv
+  readonly environment?: NodeJS.ProcessEnv
   /** The remedy if it fails without naming one itself. */
   readonly remedy: string
 }
@@ -91,9 +94,9 @@ export class Contestant {
       this.#lastOutput = (this.#lastOutput + text).slice(-LAST_OUTPUT_CHARACTERS)
     }
     createInterface({ input: stdout }).on('line', (line) => {
-      const message = parsed(line)
+      const message = asJson(line)
       // Libraries may print messages to stdout too.
-      if (message === null || this.#expected === null) keep(`${line}\n`)
+      if (!isObject(message) || this.#expected === null) keep(`${line}\n`)
       else this.#expected.resolve(message)
     })
     stderr.on('data', (chunk: Buffer) => keep(chunk.toString()))
@@ -153,14 +156,5 @@ export class Contestant {
 
   #failure(what: string, remedy = this.command.remedy): UserError {
     return new UserError('engine', `${this.command.label}${what.startsWith(':') ? '' : ' '}${what}`, remedy)
-  }
-}
-
-function parsed(line: string): object | null {
-  try {
-    const value: unknown = JSON.parse(line)
-    return typeof value === 'object' ? value : null
-  } catch {
-    return null
   }
 }

@@ -49,38 +49,23 @@ export async function benchEngines(
   watcher: Watcher,
   signal: AbortSignal,
 ): Promise<BenchResult<EngineRow>> {
-  const idle = new IdleContestants(signal)
-  try {
-    const { subjects, ...versions } = await probeAll(bench, watcher, idle, signal)
-    const rows: EngineRow[] = []
-    for (const [i, subject] of subjects.entries()) {
-      watcher.began(subject, i + 1, subjects.length)
-      const row = await measuredRow(subject, bench, versions.onnxruntime !== null, watcher, idle, signal)
-      if (row === null) break
-      rows.push(row)
-    }
-    return { bench: 'engine', machine: thisMachine(versions), rows }
-  } finally {
-    await idle.end()
+  await using idle = new IdleContestants(signal)
+  const { subjects, ...versions } = await probeAll(bench, watcher, idle, signal)
+  const rows: EngineRow[] = []
+  for (const [i, subject] of subjects.entries()) {
+    watcher.began(subject, i + 1, subjects.length)
+    const row = await measuredRow(subject, bench, versions.onnxruntime !== null, watcher, idle, signal)
+    if (row === null) break
+    rows.push(row)
   }
-}
-
-interface AvailableEngines {
-  readonly subjects: readonly Subject[]
-  readonly onnxruntime: string | null
-  readonly torch: string | null
+  return { bench: 'engine', machine: thisMachine(versions), rows }
 }
 
 /**
  * Starts everything once at a small size, so that anything
  * missing is reported before minutes are spent on the rest.
  */
-async function probeAll(
-  bench: EngineBench,
-  watcher: Watcher,
-  idle: IdleContestants,
-  signal: AbortSignal,
-): Promise<AvailableEngines> {
+async function probeAll(bench: EngineBench, watcher: Watcher, idle: IdleContestants, signal: AbortSignal) {
   const { engines, sizes, threads, device, python } = bench
   const most = Math.max(...threads)
   const subjects: Subject[] = []
@@ -138,23 +123,20 @@ async function measuredRow(
   idle: IdleContestants,
   signal: AbortSignal,
 ): Promise<EngineRow | null> {
-  const started: Contestant[] = []
+  await using started = new AsyncDisposableStack()
   const start: Start = async (command, schema) => {
     const contestant = idle.take(command) ?? (await Contestant.start(command, schema, signal)).contestant
-    started.push(contestant)
-    return contestant
+    return started.adopt(contestant, () => contestant.end())
   }
   try {
     const contest = await openContest(subject, bench, withProducts, start)
-    await idle.end()
+    await idle[Symbol.asyncDispose]()
     const measurements = await takeTurns(contest, bench.steps, watcher.progressed)
     return rowOf(subject, measurements)
   } catch (error) {
     if (signal.aborted) return null
     if (error instanceof UserError) return failedRow(subject, error.message)
     throw error
-  } finally {
-    await Promise.all(started.map((contestant) => contestant.end()))
   }
 }
 
@@ -170,18 +152,14 @@ async function openContest(
   const products = withProducts
     ? await start(productsCommand(provider, threads, device), productsReadySchema)
     : null
-  const side = { steps, products }
-  if (python === null) return { engine: side, torch: null, onGpu: provider !== 'cpu' }
+  const contest = { engine: { steps, products }, onGpu: provider !== 'cpu' }
+  if (python === null) return { ...contest, torch: null }
   const torch = (of: Size) => start(torchCommand(python, of, threads, provider, device), torchReadySchema)
-  return {
-    engine: side,
-    torch: { steps: await torch(size), products: await torch(TINY) },
-    onGpu: provider !== 'cpu',
-  }
+  return { ...contest, torch: { steps: await torch(size), products: await torch(TINY) } }
 }
 
 /** Processes that were started to check that they work. The first row reuses those that fit it. */
-class IdleContestants {
+class IdleContestants implements AsyncDisposable {
   readonly #idle = new Map<Contestant, Command>()
 
   constructor(private readonly signal: AbortSignal) {}
@@ -204,7 +182,7 @@ class IdleContestants {
   }
 
   /** Ends the processes that were not taken. */
-  async end(): Promise<void> {
+  async [Symbol.asyncDispose](): Promise<void> {
     const left = [...this.#idle.keys()]
     this.#idle.clear()
     await Promise.all(left.map((contestant) => contestant.end()))

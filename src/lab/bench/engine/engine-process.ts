@@ -1,7 +1,6 @@
 // Runs one engine in a separate process. It takes training steps like a peer, and times them.
 import '../../../base/node/no-debugger.js'
 import { readFileSync } from 'node:fs'
-import { parseArgs } from 'node:util'
 import { UserError } from '../../../base/user-error.js'
 import { innerSchema } from '../../../protocol/swarmfile/inner-schema.js'
 import { syntheticTokens } from '../../../training/engine/checks/self-check.js'
@@ -10,13 +9,20 @@ import { openPlanned } from '../../../training/engine/open-engine.js'
 import type { Model } from '../../../training/model/model.js'
 import { serve } from '../serve.js'
 import { modelOfSize } from './size-model.js'
+import type { Size } from './sizes.js'
 
 const LEARNING_RATE = 3e-4
 
 await serve(async () => {
-  const { choice, batch, ...size } = readArguments()
-  const model = modelOfSize(size)
+  const { size, ...choice }: { size: Size } & Parameters<typeof openPlanned>[0] = JSON.parse(process.argv[2])
+  const { batch } = size
+  // The same family as in torch-step.py.
+  const model = modelOfSize({ ...size, model: { ...size.model, family: 'gpt2' } })
   const engine = await openPlanned(choice, { model, options: innerSchema.parse({}), batch, int8: true })
+  // After a warning, such as that it has given up int8, the engine is no longer the one that the row names.
+  engine.listen?.((warning) => {
+    throw new UserError('engine', warning, 'measure another size, and report this problem')
+  })
   let session: TrainingSession | null = null
   return {
     ready: { engine: engine.name, reason: engine.reason, threads: engine.threads },
@@ -39,47 +45,6 @@ await serve(async () => {
     },
   }
 })
-
-function readArguments() {
-  const number = { type: 'string' } as const
-  const { values } = parseArgs({
-    options: {
-      engine: { type: 'string' },
-      device: number,
-      threads: number,
-      batch: number,
-      width: number,
-      layers: number,
-      heads: number,
-      'head-size': number,
-      context: number,
-      vocabulary: number,
-      'key-heads': number,
-      hidden: number,
-    },
-  })
-  return {
-    choice: {
-      engine: String(values.engine),
-      device: values.device === undefined ? null : Number(values.device),
-      threads: Number(values.threads),
-    },
-    model: {
-      // The same family as in torch-step.py.
-      family: 'gpt2' as const,
-      width: Number(values.width),
-      layers: Number(values.layers),
-      heads: Number(values.heads),
-      headSize: Number(values['head-size']),
-      context: Number(values.context),
-      vocabulary: Number(values.vocabulary),
-    },
-    ...(values.hidden !== undefined && {
-      llama: { keyHeads: Number(values['key-heads']), hidden: Number(values.hidden) },
-    }),
-    batch: Number(values.batch),
-  }
-}
 
 function newSession(engine: Engine, model: Model): TrainingSession {
   const theta = model.initial(0)

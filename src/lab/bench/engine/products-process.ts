@@ -1,7 +1,6 @@
 // Measures matrix products in ONNX Runtime, in a separate
 // process. They show the maximum speed of the machine.
 import '../../../base/node/no-debugger.js'
-import { parseArgs } from 'node:util'
 import {
   type CompileOptions,
   compile,
@@ -18,29 +17,15 @@ const MIN_RUNS = 2
 const MIN_MS = 200
 
 await serve(async () => {
-  const { values } = parseArgs({
-    options: { provider: { type: 'string' }, device: { type: 'string' }, threads: { type: 'string' } },
-  })
-  const provider = values.provider as Provider
-  const options: CompileOptions = {
-    provider,
-    device: Number(values.device ?? 0),
-    threads: Number(values.threads),
-    onDevice: false,
-  }
+  const options: CompileOptions = { ...JSON.parse(process.argv[2]), onDevice: false }
   await loadRuntime()
   const known = new Map<number, Promise<() => Promise<void>>>()
-  const multiplication = (size: number) => {
-    const made = known.get(size) ?? compiledProducts(size, options)
-    known.set(size, made)
-    return made
-  }
   return {
     ready: {},
     handlers: {
       sgemm: async ({ size }) => {
-        const multiply = await multiplication(size)
-        const flops = PRODUCTS_PER_RUN[provider] * 2 * size ** 3
+        const multiply = await known.getOrInsertComputed(size, () => compiledProducts(size, options))
+        const flops = PRODUCTS_PER_RUN[options.provider] * 2 * size ** 3
         return { gflops: flops / (await fastestMs(multiply)) / 1e6 }
       },
     },

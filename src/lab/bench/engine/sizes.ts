@@ -1,8 +1,8 @@
 // The models for measuring engines, by name, and the number of operations in their training steps.
 
+import { keysOf } from '../../../base/records.js'
 import { UserError } from '../../../base/user-error.js'
 import { gptPresets } from '../../../protocol/swarmfile/gpt-presets.js'
-import type { ModelChoice } from '../../../protocol/swarmfile/model-schema.js'
 import { nearest } from '../../../protocol/swarmfile/nearest.js'
 import { type ModelConfig, resolveModel, type SizesChoice } from '../../../training/model/config.js'
 import type { LlamaConfig } from '../../../training/model/families/family.js'
@@ -27,25 +27,20 @@ const gpts: readonly Size[] = [
   sizeOf('b', { width: 256, layers: 6, heads: 8, context: 256 }, 4096, 8),
   sizeOf('c', { width: 512, layers: 8, heads: 8, context: 512 }, 32_000, 4),
 ]
-const llamas = gpts.map(asLlama)
-const own = [...gpts, ...llamas]
-const named = Object.keys(gptPresets) as ModelChoice['preset'][]
+const presets = keysOf(gptPresets).map((preset) => ({
+  name: preset,
+  model: resolveModel({ preset }, PRESET_VOCABULARY),
+  batch: PRESET_BATCH,
+}))
+const sizes: readonly Size[] = [...gpts, ...presets, ...gpts.map(asLlama)]
 
 /** The sizes a, b and c, the presets of swarm files, and the Llamas. */
-export const sizeNames: readonly string[] = [
-  ...gpts.map(({ name }) => name),
-  ...named,
-  ...llamas.map(({ name }) => name),
-]
+export const sizeNames: readonly string[] = sizes.map(({ name }) => name)
 
 /** @throws UserError that lists the available sizes */
 export function parseSize(name: string): Size {
-  const size = own.find((candidate) => candidate.name === name)
+  const size = sizes.find((candidate) => candidate.name === name)
   if (size !== undefined) return size
-  const preset = named.find((candidate) => candidate === name)
-  if (preset !== undefined) {
-    return { name, model: resolveModel({ preset }, PRESET_VOCABULARY), batch: PRESET_BATCH }
-  }
   const near = name.length > 1 ? nearest(name, sizeNames) : null
   const meant = near === null ? '' : `did you mean ${near}? `
   throw new UserError('usage', `there is no size ${name}`, `${meant}use any of: ${sizeNames.join(', ')}`)

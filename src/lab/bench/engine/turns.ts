@@ -1,6 +1,8 @@
 // Measures the sides of a row in turns. Each side has a turn
 // in every round, so disturbances affect all of them equally.
+
 import { setTimeout as pause } from 'node:timers/promises'
+import { clamp, sum } from '../../../base/statistics.js'
 import type { Contestant } from './contestant.js'
 import type { Measurements, SideMeasurements } from './engine-row.js'
 
@@ -42,11 +44,11 @@ export async function takeTurns(
   const runs = [engine, ...(torch === null ? [] : [torch])].map((side) => new Run(side, matrix, settleMs))
   for (const run of runs) await run.warmUp()
   const paces = runs.map(({ paceMs }) => paceMs)
-  const count = steps ?? stepsFor(Math.max(...paces))
+  const count = steps ?? clamp(Math.ceil(TIMED_MS / Math.max(...paces)), MIN_STEPS, MAX_STEPS)
   const rounds = Math.min(ROUNDS, count)
 
   const start = performance.now()
-  let leftMs = paces.reduce((sum, pace) => sum + pace, 0) * (count + rounds)
+  let leftMs = sum(paces) * (count + rounds)
   for (let round = 0; round < rounds; round++) {
     progressed(round / rounds, leftMs)
     for (const run of runs) await run.takeTurn(stepsOfRound(count, rounds, round))
@@ -86,10 +88,6 @@ class Run {
   async measurements(): Promise<SideMeasurements> {
     return { ms: this.#ms, peakBytes: await this.side.steps.peakBytes(), sgemmGflops: this.#best }
   }
-}
-
-function stepsFor(paceMs: number): number {
-  return Math.min(MAX_STEPS, Math.max(MIN_STEPS, Math.ceil(TIMED_MS / paceMs)))
 }
 
 /** Distributes `count` steps over the rounds as evenly as possible. */

@@ -1,5 +1,5 @@
 // Fine-tunes a model with skein's defaults and with TRL, and scores both results with `skein eval`.
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtempDisposable, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -73,7 +73,6 @@ export async function measureFinetune(
         label: `skein ${args[0]}`,
         file: process.execPath,
         arguments: [job.script, ...args],
-        environment: {},
         remedy: 'fix that, and run the bench again',
       },
       stop,
@@ -88,9 +87,9 @@ export async function measureFinetune(
       stop,
     )
   const torch = (await trl()).output.trim()
-  const folder = await mkdtemp(join(tmpdir(), 'skein-bench-finetune-'))
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'skein-bench-finetune-'))
   const [out, questions, answers] = ['model', 'general.jsonl', 'answers.jsonl'].map((name) =>
-    join(folder, name),
+    join(folder.path, name),
   )
 
   async function generalOf(trained: string): Promise<number> {
@@ -136,34 +135,30 @@ export async function measureFinetune(
     return { usual, lora, row: await rowOf({ trainer: 'skein', seed, ...settings, ...cost }) }
   }
 
-  try {
-    await writeGeneralQuestions(questions)
-    const generalBefore = await generalOf(model)
-    const { usual, lora, row } = await withSkein(1)
-    const rows = [row]
-    for (let seed = 2; seed <= job.seeds; seed++) rows.push((await withSkein(seed)).row)
+  await writeGeneralQuestions(questions)
+  const generalBefore = await generalOf(model)
+  const { usual, lora, row } = await withSkein(1)
+  const rows = [row]
+  for (let seed = 2; seed <= job.seeds; seed++) rows.push((await withSkein(seed)).row)
 
-    const withTrl = async ({ passes, rate }: Settings, seed: number) => {
-      watcher.began(`TRL, seed ${seed}`)
-      const { cost } = await trl(JSON.stringify({ model, corpus, out, seed, passes, rate, ...lora }))
-      return rowOf({ trainer: 'trl', seed, passes, rate, ...cost })
-    }
-    const trials: FinetuneRow[] = []
-    const trial = async (settings: Settings) => {
-      const row = await withTrl(settings, 1)
-      trials.push(row)
-      return { ...settings, ...scoreOf(row), row }
-    }
-    // TRL only has to match skein's worst seed.
-    const target = rows.map(scoreOf).sort(byScore)[rows.length - 1]
-    const first = job.tune ? (await tune(usual, target, trial)).row : await withTrl(usual, 1)
-    rows.push(first)
-    for (let seed = 2; seed <= job.seeds; seed++) rows.push(await withTrl(first, seed))
-    const machine = thisMachine({ onnxruntime: packageVersion('onnxruntime-node'), torch })
-    return { bench: 'finetune', machine, generalBefore, rows, trials }
-  } finally {
-    await rm(folder, { recursive: true, force: true })
+  const withTrl = async ({ passes, rate }: Settings, seed: number) => {
+    watcher.began(`TRL, seed ${seed}`)
+    const { cost } = await trl(JSON.stringify({ model, corpus, out, seed, passes, rate, ...lora }))
+    return rowOf({ trainer: 'trl', seed, passes, rate, ...cost })
   }
+  const trials: FinetuneRow[] = []
+  const trial = async (settings: Settings) => {
+    const row = await withTrl(settings, 1)
+    trials.push(row)
+    return { ...settings, ...scoreOf(row), row }
+  }
+  // TRL only has to match skein's worst seed.
+  const target = rows.map(scoreOf).sort(byScore)[rows.length - 1]
+  const first = job.tune ? (await tune(usual, target, trial)).row : await withTrl(usual, 1)
+  rows.push(first)
+  for (let seed = 2; seed <= job.seeds; seed++) rows.push(await withTrl(first, seed))
+  const machine = thisMachine({ onnxruntime: packageVersion('onnxruntime-node'), torch })
+  return { bench: 'finetune', machine, generalBefore, rows, trials }
 }
 
 /**

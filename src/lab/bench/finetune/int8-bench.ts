@@ -51,7 +51,7 @@ export async function measureInt8(
   const options = { engine: 'onnx-cpu', device: null, threads: 1, slowdown: 1, microBatch: null }
   const plain = trainerSetup({ run }, dataset, figures, options, start.frozen && cachedBase(start.frozen))
   const { replay, ...setup } = await withReplaySetup(plain, run, dataset)
-  const trainers: Trainer[] = []
+  await using trainers = new AsyncDisposableStack()
   const open = async (int8: boolean) => {
     say(`preparing ${int8 ? 'int8' : 'float32'} ...`)
     const few = replay && { ...replay, scripts: [{ ...replay.scripts[0], count: LANES }] }
@@ -60,41 +60,36 @@ export async function measureInt8(
       { ...setup, int8, replay: few, inner: { ...setup.inner, beta1: 0 } },
       say,
     )
-    trainers.push(trainer)
-    return trainer
+    return trainers.adopt(trainer, () => trainer.close())
   }
-  try {
-    const fast = await open(true)
-    if (fast.info.memory?.int8 === undefined)
-      throw new UserError(
-        'engine',
-        `a peer would not use int8 for this model (${fast.info.remarks?.join('; ') || 'it is too small, or has no adapters'})`,
-        'try another model with --from',
-      )
-    const replayed = await fast.prepareReplay?.(() => {})
-    const exact = await open(false)
-    await exact.prepareReplay?.(() => {}, replayed)
-    const theta = await initialParameters(run.warmStart, figures.model, exact)
-    const rows: Int8Row[] = []
-    // Step 0 compiles the programs.
-    for (let step = 0; step <= steps; step++) {
-      say(step === 0 ? 'warming up ...' : `step ${step} of ${steps} ...`)
-      const { gradient: a, ...float32 } = await takeStep(exact, theta, step)
-      const { gradient: b, ...int8 } = await takeStep(fast, theta, step)
-      if (step > 0) rows.push({ step, float32, int8, cosine: cosineSimilarity(a, b) })
-    }
-    const machine = thisMachine({ onnxruntime: packageVersion('onnxruntime-node'), torch: null })
-    if (!profile) return { bench: 'int8', machine, rows }
-    for (const trainer of trainers.splice(0)) await trainer.close()
-    say('profiling ...')
-    return {
-      bench: 'int8',
-      machine,
-      rows,
-      profile: await profileFirstRow({ ...setup, replay }, theta, replayed),
-    }
-  } finally {
-    for (const trainer of trainers) await trainer.close()
+  const fast = await open(true)
+  if (fast.info.memory?.int8 === undefined)
+    throw new UserError(
+      'engine',
+      `a peer would not use int8 for this model (${fast.info.remarks?.join('; ') || 'it is too small, or has no adapters'})`,
+      'try another model with --from',
+    )
+  const replayed = await fast.prepareReplay?.(() => {})
+  const exact = await open(false)
+  await exact.prepareReplay?.(() => {}, replayed)
+  const theta = await initialParameters(run.warmStart, figures.model, exact)
+  const rows: Int8Row[] = []
+  // Step 0 compiles the programs.
+  for (let step = 0; step <= steps; step++) {
+    say(step === 0 ? 'warming up ...' : `step ${step} of ${steps} ...`)
+    const { gradient: a, ...float32 } = await takeStep(exact, theta, step)
+    const { gradient: b, ...int8 } = await takeStep(fast, theta, step)
+    if (step > 0) rows.push({ step, float32, int8, cosine: cosineSimilarity(a, b) })
+  }
+  const machine = thisMachine({ onnxruntime: packageVersion('onnxruntime-node'), torch: null })
+  if (!profile) return { bench: 'int8', machine, rows }
+  await trainers.disposeAsync()
+  say('profiling ...')
+  return {
+    bench: 'int8',
+    machine,
+    rows,
+    profile: await profileFirstRow({ ...setup, replay }, theta, replayed),
   }
 }
 

@@ -1,6 +1,6 @@
 // Shows where the time of a gradient goes on the CPU, with the profiler of ONNX Runtime.
 
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
+import { mkdtempDisposable, readdir, readFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { sum } from '../../../base/statistics.js'
@@ -38,23 +38,19 @@ export async function profileGradient(
   const programs = new HostPrograms(await loadRuntime(), model, 1, 1, null)
   const { graph, feedsFor } = await programs.gradient(1)
   const leaves = programs.leaves(graph, (index) => viewOf(theta, model.layout.tensors[index]).slice())
-  const folder = await mkdtemp(join(tmpdir(), 'skein-profile-'))
-  try {
-    const session = await programs.runtime.InferenceSession.create(modelFile(graph), {
-      ...sessionOptions(graph, onCpu(1)),
-      enableProfiling: true,
-      profileFilePrefix: join(folder, 'gradient'),
-    })
-    for (let run = 0; run < RUNS; run++) await session.run({ ...leaves, ...feedsFor(row) })
-    session.endProfiling()
-    await session.release()
-    const [name] = await readdir(folder)
-    const events: ProfileEvent[] = JSON.parse(await readFile(join(folder, name), 'utf8'))
-    const operators = events.filter(({ cat }) => cat === 'Node')
-    return sharesOf(operators.slice(operators.length / RUNS), model)
-  } finally {
-    await rm(folder, { recursive: true, force: true })
-  }
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'skein-profile-'))
+  const session = await programs.runtime.InferenceSession.create(modelFile(graph), {
+    ...sessionOptions(graph, onCpu(1)),
+    enableProfiling: true,
+    profileFilePrefix: join(folder.path, 'gradient'),
+  })
+  for (let run = 0; run < RUNS; run++) await session.run({ ...leaves, ...feedsFor(row) })
+  session.endProfiling()
+  await session.release()
+  const [name] = await readdir(folder.path)
+  const events: ProfileEvent[] = JSON.parse(await readFile(join(folder.path, name), 'utf8'))
+  const operators = events.filter(({ cat }) => cat === 'Node')
+  return sharesOf(operators.slice(operators.length / RUNS), model)
 }
 
 function sharesOf(events: readonly ProfileEvent[], model: Model): ProfileRow[] {

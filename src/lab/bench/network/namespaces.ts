@@ -6,14 +6,13 @@ const execute = promisify(execFile)
 const ip = (...args: string[]) => execute('ip', args)
 const within = (namespace: string, command: string) => ip('-n', namespace, ...command.split(' '))
 
-export interface Namespaces {
+export interface Namespaces extends AsyncDisposable {
   /** The namespace of each peer, and its address. */
   readonly peers: readonly { readonly namespace: string; readonly address: string }[]
   /** The namespace of the router. */
   readonly router: string
   /** The range of the peers' addresses. */
   readonly range: string
-  remove(): Promise<void>
 }
 
 const port = (peer: number) => `v${peer}`
@@ -57,7 +56,7 @@ export async function openNamespaces(
       await connect(namespace, 'eth0', address, megabits)
       await within(namespace, `route add default via ${net}.${i}.1`)
     }
-    return { peers, router, range: `${net}.0.0/16`, remove }
+    return { peers, router, range: `${net}.0.0/16`, [Symbol.asyncDispose]: remove }
   } catch {
     await remove()
     return null

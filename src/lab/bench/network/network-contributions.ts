@@ -1,5 +1,6 @@
 // Measures pseudo-gradients of 31 million parameters in 4 bits,
 // sent from a worker to three replicas by gossip and by pull.
+
 import { assignmentId, runId } from '../../../base/ids.js'
 import { sha256 } from '../../../base/node/sha256.js'
 import { generateIdentity } from '../../../network/identity.js'
@@ -8,6 +9,7 @@ import type { Manifest } from '../../../protocol/core/messages.js'
 import type { Mesh } from '../../../protocol/ports/mesh.js'
 import { manifestOf } from '../../../protocol/wire/chunks.js'
 import { type NetworkRow, networkRow } from './network-row.js'
+import { idleHandlers, loopback, pseudoRandomBytes } from './stand-ins.js'
 
 const payloadBytes = 15_500_000
 const replicaCount = 3
@@ -84,13 +86,7 @@ const received = (peers: readonly Peer[]): number =>
   peers.reduce((sum, { mesh }) => sum + mesh.traffic().received.gossip + mesh.traffic().received.bulk, 0)
 
 function contribution(time: number): { readonly payload: Uint8Array; readonly manifest: Manifest } {
-  const words = new Uint32Array(payloadBytes / 4)
-  let word = time + 1
-  for (let i = 0; i < words.length; i++) {
-    word = (Math.imul(word, 1664525) + 1013904223) >>> 0
-    words[i] = word
-  }
-  const payload = new Uint8Array(words.buffer)
+  const payload = pseudoRandomBytes(payloadBytes, time + 1)
   const round = {
     assignment: assignmentId(time + 1),
     base: 0,
@@ -107,21 +103,17 @@ async function startPeer(): Promise<Peer> {
   let settle: (whole: boolean) => void = () => {}
   const mesh = await createMesh({
     privateKey: await generateIdentity(),
-    listen: ['/ip4/127.0.0.1/tcp/0'],
+    listen: [loopback],
     mdns: false,
     links: [],
     cluster: 'bench',
     log: () => {},
     handlers: {
+      ...idleHandlers,
       message: () => settle(true),
       fits: ({ bytes }) => bytes === payloadBytes,
       contribution: () => settle(true),
       incomplete: () => settle(false),
-      connected: () => {},
-      disconnected: () => {},
-      refused: () => {},
-      transferring: () => {},
-      hello: () => ({ accepted: true, genesis: '{}', leader: null, leaderAddresses: [] }),
     },
   })
   mesh.enter(run, 'bench')

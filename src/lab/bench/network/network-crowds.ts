@@ -1,9 +1,8 @@
 // Measures many peers that join at once: 64 in one process, and 16 in separate processes.
 import { setTimeout as pause } from 'node:timers/promises'
 import { NetworkChild } from './network-child.js'
-import { loopback } from './network-peers.js'
 import { type NetworkRow, networkRow } from './network-row.js'
-import { type DialingPeer, unretriedDials } from './unretried-dials.js'
+import { unretriedDials } from './unretried-dials.js'
 
 const crowds = [
   { processes: 1, peersOfEach: 64 },
@@ -30,38 +29,18 @@ export async function measuredCrowds(say: (what: string) => void): Promise<Netwo
 }
 
 /** All other peers get the address of the first one at the same moment. */
-async function joinAtOnce(
-  processes: number,
-  peersOfEach: number,
-): Promise<{ readonly seconds: number; readonly callers: readonly DialingPeer[] }> {
-  const children = Array.from({ length: processes }, () => new NetworkChild(null))
-  try {
-    const [first] = children
-    const host = await first.ask('start', hostOptions)
-    // Waits until all processes are loaded, which is not part of joining.
-    await Promise.all(children.map((child) => child.ask('memory', {})))
-    const began = performance.now()
-    const guests = children.map((child) => {
-      const count = child === first ? peersOfEach - 1 : peersOfEach
-      return child.ask('crowd', { count, bootstrap: host.addresses[0] })
-    })
-    await Promise.all(guests)
-    const joined = processes * peersOfEach - 1
-    while ((await first.ask('peers', {})).count < joined) await pause(lookEveryMs)
-    const seconds = (performance.now() - began) / 1000
-    const callers = await Promise.all(children.map((child) => child.ask('calls', {})))
-    return { seconds, callers: callers.flatMap((each) => each.callers) }
-  } finally {
-    for (const child of children) child.close()
-  }
+async function joinAtOnce(processes: number, peersOfEach: number) {
+  using all = new DisposableStack()
+  const children = Array.from({ length: processes }, () => all.use(new NetworkChild()))
+  const [first] = children
+  const host = await first.ask('start', {})
+  // Waits until all processes are loaded, which is not part of joining.
+  await Promise.all(children.map((child) => child.ask('memory')))
+  const began = performance.now()
+  const guestsOf = (child: NetworkChild) => (child === first ? peersOfEach - 1 : peersOfEach)
+  await Promise.all(children.map((child) => child.ask('crowd', guestsOf(child), host.addresses[0])))
+  while ((await first.ask('peers')) < processes * peersOfEach - 1) await pause(lookEveryMs)
+  const seconds = (performance.now() - began) / 1000
+  const callers = await Promise.all(children.map((child) => child.ask('calls')))
+  return { seconds, callers: callers.flat() }
 }
-
-const hostOptions = {
-  listen: loopback,
-  links: [],
-  cluster: 'a',
-  psk: null,
-  bootstrap: [],
-  upload: null,
-  download: null,
-} as const

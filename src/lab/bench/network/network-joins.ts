@@ -1,12 +1,14 @@
 // Measures the time from the command that joins a run to the
 // first training step, with complete peers on this machine.
+
 import { type ChildProcess, spawn } from 'node:child_process'
-import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { median } from '../../../base/statistics.js'
 import { UserError } from '../../../base/user-error.js'
 import type { EventRecord } from '../../../protocol/core/reports.js'
+import { type RecordOf, recordsOf } from '../../../protocol/records.js'
 import { type NetworkRow, networkRow } from './network-row.js'
 
 /** Target time, not including the transfer. */
@@ -41,47 +43,38 @@ export async function measuredJoins(
   parent: string,
   { joins, script, say }: JoinsOptions,
 ): Promise<NetworkRow[]> {
-  const folder = join(parent, 'joins')
-  await mkdir(folder)
+  await using temporary = await mkdtempDisposable(join(parent, 'joins-'))
+  const folder = temporary.path
   const [file, text] = [join(folder, 'joins.yaml'), join(folder, 'own.txt')]
   // JSON is YAML.
   await writeFile(file, JSON.stringify(swarm))
   await writeFile(text, wordsOf(textBytes))
-  const founder = new Peer(script, folder, ['peer', file, '--name', 'founder', '--corpus', text])
-  try {
-    const { ticket } = await founder.first('listening')
-    if (ticket === null) throw new Error('the founder of the bench printed no ticket')
-    await founder.first('step-loss')
-    const seconds: number[] = []
-    for (let time = 1; time <= joins; time++) {
-      say(`join ${time} of ${joins}, from the command to the first step`)
-      seconds.push(await joinSeconds(script, folder, ticket, `guest-${time}`))
-    }
-    const what = `join without an own text, ${joins} times: to the first step`
-    return [
-      networkRow(`${what}, median`, median(seconds), 's', targetSeconds),
-      networkRow(`${what}, worst`, Math.max(...seconds), 's', targetSeconds),
-    ]
-  } finally {
-    await founder.kill()
-    await rm(folder, { recursive: true, force: true })
+  await using founder = new Peer(script, folder, ['peer', file, '--name', 'founder', '--corpus', text])
+  const { ticket } = await founder.first('listening')
+  if (ticket === null) throw new Error('the founder of the bench printed no ticket')
+  await founder.first('step-loss')
+  const seconds: number[] = []
+  for (let time = 1; time <= joins; time++) {
+    say(`join ${time} of ${joins}, from the command to the first step`)
+    seconds.push(await joinSeconds(script, folder, ticket, `guest-${time}`))
   }
+  const what = `join without an own text, ${joins} times: to the first step`
+  return [
+    networkRow(`${what}, median`, median(seconds), 's', targetSeconds),
+    networkRow(`${what}, worst`, Math.max(...seconds), 's', targetSeconds),
+  ]
 }
 
 async function joinSeconds(script: string, folder: string, ticket: string, name: string): Promise<number> {
   await writeFile(join(folder, 'ticket'), ticket)
   const began = performance.now()
-  const guest = new Peer(script, folder, ['join', '@ticket', '--name', name, '--role', 'worker'])
-  try {
-    await guest.first('step-loss')
-    return (performance.now() - began) / 1000
-  } finally {
-    await guest.kill()
-  }
+  await using guest = new Peer(script, folder, ['join', '@ticket', '--name', name, '--role', 'worker'])
+  await guest.first('step-loss')
+  return (performance.now() - began) / 1000
 }
 
 /** A `skein` command in a separate process, with the events it reports. */
-class Peer {
+class Peer implements AsyncDisposable {
   readonly #process: ChildProcess
   readonly #records: EventRecord[] = []
   readonly #ended: Promise<void>
@@ -109,37 +102,27 @@ class Peer {
    * Resolves with the first event of this type.
    * @throws UserError if the peer ends first, or after a timeout
    */
-  async first<Type extends EventRecord['type']>(type: Type): Promise<Extract<EventRecord, { type: Type }>> {
-    type Found = Extract<EventRecord, { type: Type }>
-    let late: NodeJS.Timeout | undefined
-    const found = new Promise<Found>((resolve) => {
-      this.#look = () => {
-        const record = this.#records.find((one): one is Found => one.type === type)
-        if (record !== undefined) resolve(record)
-      }
-      this.#look()
-    })
-    const missing = new Promise<never>((_, reject) => {
-      const fail = (why: string) =>
-        reject(
-          new UserError(
-            'training',
-            `a peer of the bench ${why} before it reported ${type}: ${this.#words.trim() || 'no output'}`,
-            'try again on a less busy machine; if that does not help, please report it',
-          ),
-        )
-      late = setTimeout(() => fail(`took ${timeoutMs / 1000} s`), timeoutMs)
-      void this.#ended.then(() => fail('ended'))
-    })
-    try {
-      return await Promise.race([found, missing])
-    } finally {
-      clearTimeout(late)
-      missing.catch(() => {})
+  first<Type extends EventRecord['type']>(type: Type): Promise<RecordOf<Type>> {
+    const { promise, resolve, reject } = Promise.withResolvers<RecordOf<Type>>()
+    this.#look = () => {
+      const [record] = recordsOf(this.#records, type)
+      if (record !== undefined) resolve(record)
     }
+    this.#look()
+    const fail = (why: string) =>
+      reject(
+        new UserError(
+          'training',
+          `a peer of the bench ${why} before it reported ${type}: ${this.#words.trim() || 'no output'}`,
+          'try again on a less busy machine; if that does not help, please report it',
+        ),
+      )
+    const late = setTimeout(() => fail(`took ${timeoutMs / 1000} s`), timeoutMs)
+    void this.#ended.then(() => fail('ended'))
+    return promise.finally(() => clearTimeout(late))
   }
 
-  async kill(): Promise<void> {
+  async [Symbol.asyncDispose](): Promise<void> {
     this.#process.kill('SIGKILL')
     await this.#ended
   }

@@ -1,8 +1,11 @@
 // One process of a contestant. It reports events as lines of JSON, and is killed with its child processes.
+
 import { type ChildProcessByStdio, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
+import { isObject } from '../../../base/records.js'
+import { asJson } from '../../../data/chat/values.js'
 import type { Command } from '../engine/contestant.js'
 import { treeOf } from '../process-tree.js'
 
@@ -26,8 +29,9 @@ export class Machine {
       detached: true,
     })
     createInterface({ input: this.#child.stdout }).on('line', (text) => {
-      const message = parseMessage(text)
-      if (message !== null) onMessage(message)
+      const message = asJson(text)
+      // Libraries may print messages to stdout too.
+      if (isObject(message)) onMessage(message)
     })
     this.#child.stderr.on('data', (chunk: Buffer) => {
       this.#lastOutput = (this.#lastOutput + chunk.toString()).slice(-LAST_OUTPUT_CHARACTERS)
@@ -65,15 +69,5 @@ function killProcess(pid: number): void {
     process.kill(pid, 'SIGKILL')
   } catch {
     // It has already exited.
-  }
-}
-
-function parseMessage(line: string): Message | null {
-  try {
-    const value: unknown = JSON.parse(line)
-    return typeof value === 'object' ? (value as Message | null) : null
-  } catch {
-    // Libraries may print messages to stdout too.
-    return null
   }
 }

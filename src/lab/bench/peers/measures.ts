@@ -1,5 +1,6 @@
 // The measurements of `skein bench peers`: the time to a target loss, and the recovery time after a kill.
 
+import { addAbortListener } from 'node:events'
 import { sum } from '../../../base/statistics.js'
 import { procFile, statOf, TICKS_PER_SECOND, treeOf } from '../process-tree.js'
 import type { Start, Training, TrainingEvent, Victim } from './training.js'
@@ -56,7 +57,7 @@ export async function timeToLoss(
   let last: LossEvent | null = null
   let load = watchLoad()
   const curve: Reached['curve'] = []
-  return observe<Reached>(start, startMs, signal, (event, _, { setDeadline, settle, fail }) => {
+  return observe<Reached>(start, startMs, signal, (event, { setDeadline, settle, fail }) => {
     if (event.type === 'ended') fail(event.reason, curve)
     if (event.type === 'began') {
       beganMs = event.atMs
@@ -104,9 +105,9 @@ export async function timeToNextStep(
   let calmAtMs = Number.POSITIVE_INFINITY
   let killedMs: number | null = null
   let killTimer: NodeJS.Timeout | undefined
-  return observe<number | null>(start, startMs, signal, (event, training, { setDeadline, settle, fail }) => {
+  return observe<number | null>(start, startMs, signal, (event, { training, setDeadline, settle, fail }) => {
     const kill = async () => {
-      await training().kill(victim)
+      await training.kill(victim)
       killedMs = Date.now()
       setDeadline(stepMs, () => settle(null))
     }
@@ -135,10 +136,10 @@ export async function timeToNextStep(
   }).finally(() => clearTimeout(killTimer))
 }
 
-type SetDeadline = (ms: number, onTimeout: () => void) => void
 interface Control<Result> {
+  readonly training: Training
   /** Replaces the previous deadline. */
-  readonly setDeadline: SetDeadline
+  readonly setDeadline: (ms: number, onTimeout: () => void) => void
   readonly settle: (result: Result) => void
   readonly fail: (reason: string, curve?: Reached['curve']) => void
 }
@@ -148,33 +149,26 @@ async function observe<Result>(
   start: Start,
   startMs: number,
   signal: AbortSignal,
-  handle: (event: TrainingEvent, training: () => Training, control: Control<Result>) => void,
+  handle: (event: TrainingEvent, control: Control<Result>) => void,
 ): Promise<Result> {
   signal.throwIfAborted()
+  const { promise, resolve, reject } = Promise.withResolvers<Result>()
   let timer: NodeJS.Timeout | undefined
-  let onAbort = () => {}
-  let running: Training | null = null
-  const training = () => {
-    if (running === null) throw new Error('A contestant reported an event before it had started.')
-    return running
+  const control: Control<Result> = {
+    training: start((event) => handle(event, control)),
+    setDeadline: (ms, onTimeout) => {
+      clearTimeout(timer)
+      timer = setTimeout(onTimeout, ms)
+    },
+    settle: resolve,
+    fail: (reason, curve) => reject(new NotMeasured(reason, curve)),
   }
-  try {
-    return await new Promise<Result>((resolve, reject) => {
-      const fail: Control<Result>['fail'] = (reason, curve) => reject(new NotMeasured(reason, curve))
-      const setDeadline: SetDeadline = (ms, onTimeout) => {
-        clearTimeout(timer)
-        timer = setTimeout(onTimeout, ms)
-      }
-      onAbort = () => reject(signal.reason)
-      signal.addEventListener('abort', onAbort)
-      setDeadline(startMs, () => fail(`did not start training within ${startMs / 1000} s`))
-      running = start((event) => handle(event, training, { setDeadline, settle: resolve, fail }))
-    })
-  } finally {
+  control.setDeadline(startMs, () => control.fail(`did not start training within ${startMs / 1000} s`))
+  using _listener = addAbortListener(signal, () => reject(signal.reason))
+  return await promise.finally(() => {
     clearTimeout(timer)
-    signal.removeEventListener('abort', onAbort)
-    await (running as Training | null)?.end()
-  }
+    return control.training.end()
+  })
 }
 
 /** Processor time of all processes but the bench's, and what a hypervisor gave to other guests. */

@@ -45,8 +45,7 @@ export const NAMESPACES_NEED = 'network namespaces need Linux, root, and the com
 
 /** Whether lines with a limit can be made here. */
 export async function hasNamespaces(): Promise<boolean> {
-  const namespaces = await openNamespaces(1, 1)
-  await namespaces?.remove()
+  await using namespaces = await openNamespaces(1, 1)
   return namespaces !== null
 }
 
@@ -66,44 +65,36 @@ function shortenBursts(router: string, megabits: number): void {
  */
 export async function openLine(line: Line, python: string, signal: AbortSignal): Promise<Network> {
   const clusters: Namespaces[] = []
-  let delay: Process | null = null
-  const close = async () => {
-    await delay?.end()
-    for (const cluster of clusters) await cluster.remove()
+  await using parts = new AsyncDisposableStack()
+  for (const number of [0, 1]) {
+    const cluster = await openNamespaces(MACHINES / 2, null, number)
+    if (cluster === null)
+      throw new UserError(
+        'usage',
+        `cannot emulate a link of ${line.title}: ${NAMESPACES_NEED}`,
+        'run the bench as root, or add --lines unlimited',
+      )
+    clusters.push(parts.use(cluster))
   }
-  try {
-    for (const number of [0, 1]) {
-      const cluster = await openNamespaces(MACHINES / 2, null, number)
-      if (cluster === null)
-        throw new UserError(
-          'usage',
-          `cannot emulate a link of ${line.title}: ${NAMESPACES_NEED}`,
-          'run the bench as root, or add --lines unlimited',
-        )
-      clusters.push(cluster)
-    }
-    const link = await linkRouters(clusters[0], clusters[1], line.megabits)
-    if (line.megabits !== null && line.megabits < 1)
-      for (const { router } of clusters) shortenBursts(router, line.megabits)
-    if (line.roundTripMs > 0) {
-      // One direction has the delay of the whole round trip, which TCP cannot tell from half in each.
-      const command = runIn(clusters[0].router, {
-        ...pythonCommand(python, [delayScript, DELAY_DEVICE, String(line.roundTripMs)]),
-        label: `the delay of the link, in ${python},`,
-        remedy:
-          'name any Python with --python, on a machine with /dev/net/tun; or add --lines unlimited,fast',
-      })
-      delay = (await Process.start(command, z.object({ ready: z.literal(true) }), signal)).contestant
-      await link.detour(DELAY_DEVICE)
-    }
-    const counter = () => {
-      const before = link.carried()
-      return () => link.carried() - before
-    }
-    const places = clusters.flatMap(({ peers }) => peers.map((peer) => ({ ...peer, device: 'eth0' })))
-    return { places, counter, close }
-  } catch (error) {
-    await close()
-    throw error
+  const link = await linkRouters(clusters[0], clusters[1], line.megabits)
+  if (line.megabits !== null && line.megabits < 1)
+    for (const { router } of clusters) shortenBursts(router, line.megabits)
+  if (line.roundTripMs > 0) {
+    // One direction has the delay of the whole round trip, which TCP cannot tell from half in each.
+    const command = runIn(clusters[0].router, {
+      ...pythonCommand(python, [delayScript, DELAY_DEVICE, String(line.roundTripMs)]),
+      label: `the delay of the link, in ${python},`,
+      remedy: 'name any Python with --python, on a machine with /dev/net/tun; or add --lines unlimited,fast',
+    })
+    const { contestant: delay } = await Process.start(command, z.object({ ready: z.literal(true) }), signal)
+    parts.defer(() => delay.end())
+    await link.detour(DELAY_DEVICE)
   }
+  const counter = () => {
+    const before = link.carried()
+    return () => link.carried() - before
+  }
+  const places = clusters.flatMap(({ peers }) => peers.map((peer) => ({ ...peer, device: 'eth0' })))
+  const opened = parts.move()
+  return { places, counter, close: () => opened.disposeAsync() }
 }

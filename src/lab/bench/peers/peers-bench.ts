@@ -1,6 +1,6 @@
 // `skein bench peers`: in every round and on every line, each contestant in turn trains to the target loss.
 
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempDisposableSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -70,7 +70,8 @@ export async function measurePeers(bench: PeersBench, rules: Rules): Promise<Pee
   )
   const open = async (line: LineName) =>
     isIsolated || line !== 'unlimited' ? openLine(lines[line], python, signal) : loopback
-  const folder = mkdtempSync(join(tmpdir(), 'skein-bench-'))
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'skein-bench-'))
+  const folder = temporary.path
   const rows: PeersRow[] = []
   const settings: Record<string, string> = {}
 
@@ -107,20 +108,10 @@ export async function measurePeers(bench: PeersBench, rules: Rules): Promise<Pee
     for (let round = 1; round <= rounds; round++) for (const line of chosen) await takeTurns(round, line)
   } catch (error) {
     if (!signal.aborted) throw error
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
   }
   const machine = thisMachine({ onnxruntime: packageVersion('onnxruntime-node'), torch })
   const patienceSeconds = timing.stepMs / 1000
-  return {
-    bench: 'peers',
-    machine,
-    loss,
-    job: jobText(corpus, stretch),
-    patienceSeconds,
-    settings,
-    rows,
-  }
+  return { bench: 'peers', machine, loss, job: jobText(corpus, stretch), patienceSeconds, settings, rows }
 }
 
 /** The path, because the bare name would mean a file of that name in the current folder, if there is one. */

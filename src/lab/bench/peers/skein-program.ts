@@ -39,7 +39,6 @@ export class SkeinProgram implements Program {
         ...(ticket === null ? [] : ['--ticket', `@${folder}/ticket-${machine}`]),
         ...set.flatMap((assignment) => ['--set', assignment]),
       ],
-      environment: {},
       remedy: 'run it by itself, and report what it prints',
     }
   }

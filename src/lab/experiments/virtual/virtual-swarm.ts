@@ -18,6 +18,7 @@ import { isPrivate } from '../../../protocol/swarmfile/private.js'
 import type { SwarmFile } from '../../../protocol/swarmfile/schema.js'
 import type { VirtualClock } from '../../simulator/clock.js'
 import { hostCosts } from '../../simulator/host-costs.js'
+import { quietNetwork } from '../../simulator/network.js'
 import type { SimulationOptions } from '../../simulator/options.js'
 import type { Device } from '../../simulator/peer.js'
 import { SimulatedSwarm } from '../../simulator/swarm.js'
@@ -54,17 +55,7 @@ export interface VirtualRun {
 }
 
 /** Used if the file defines no link: the same as between processes on one machine. */
-const localNetwork = {
-  latencyMs: 1,
-  betweenMs: 1,
-  jitterMs: 0,
-  loss: 0,
-  duplication: 0,
-  bytesPerSecond: Number.POSITIVE_INFINITY,
-}
-
-/** More than enough for the founder to become leader. */
-const founderHeadStartMs = 1_000
+const localNetwork = { ...quietNetwork, betweenMs: 1 }
 
 /** Creates the swarm without starting its peers. */
 export function virtualSwarm(file: SwarmFile, virtual: VirtualSwarm): SimulatedSwarm {
@@ -89,34 +80,6 @@ export function virtualSwarm(file: SwarmFile, virtual: VirtualSwarm): SimulatedS
     checkpoint: checkpointing(virtual),
     report: (report) => record(recordOf(report)),
   })
-}
-
-/**
- * Starts the founder, and the others once it leads, as `skein up` does. The first peers to join become
- * replicas, so peers are spaced out enough to join in the order of the file, whatever their latency.
- */
-export function startAll({ peers, links }: SwarmFile, swarm: SimulatedSwarm): void {
-  const [founder, ...others] = peers
-  const intervalMs = 1 + Math.max(0, ...links.map(({ latencyMs }) => latencyMs))
-  swarm.start(founder.name)
-  for (const [at, { name }] of others.entries())
-    swarm.clock.after(founderHeadStartMs + at * intervalMs, () => swarm.start(name))
-}
-
-/** Far more than the last downloads take on the slowest link. */
-const lingerMs = 3_600_000
-
-/** Tells when a simulation is over although some peers never end, because the run finished before they could join. */
-export class EndWatch {
-  #finishedAt = Number.POSITIVE_INFINITY
-
-  constructor(private readonly clock: VirtualSwarm['clock']) {}
-
-  heard({ type }: EventRecord): void {
-    if (type === 'run-finished') this.#finishedAt = this.clock.now
-  }
-
-  readonly isOver = (): boolean => this.clock.now > this.#finishedAt + lingerMs
 }
 
 function devicesOf(

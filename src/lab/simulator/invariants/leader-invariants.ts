@@ -95,9 +95,8 @@ export class LeaderInvariants {
   ): void {
     const { replica } = state
     const self = state.setup.self.id
-    const other = this.#leaderOf.get(lead.term) ?? self
+    const other = this.#leaderOf.getOrInsert(lead.term, self)
     if (other !== self) violated(`term ${lead.term} has two leaders: ${other} and ${self}`)
-    this.#leaderOf.set(lead.term, self)
     if (replica === null) return violated(`${name} leads without having the ledger`)
     if (before?.lead?.term !== lead.term) {
       checkComplete(name, replica, newestBefore(lead.term))

@@ -35,9 +35,7 @@ export class WorkInvariants {
   }
 
   #stepsOf(shard: number | PeerId): Map<number, AssignmentId> {
-    const steps = this.#steps.get(shard) ?? new Map()
-    this.#steps.set(shard, steps)
-    return steps
+    return this.#steps.getOrInsertComputed(shard, () => new Map())
   }
 
   /**

@@ -1,45 +1,13 @@
 // Counts what a storm has covered: committed entries, faults and role changes.
 
 import { allVoters } from '../../../protocol/core/ledger/configuration.js'
-import type { Entry } from '../../../protocol/core/ledger/entries.js'
-import { verdictsOf } from '../../../protocol/core/ledger/entries.js'
+import { type Entry, verdictsOf } from '../../../protocol/core/ledger/entries.js'
 import type { PeerState } from '../../../protocol/core/state.js'
 import type { TraceLine } from '../options.js'
-import { RoleChanges, roles } from './role-changes.js'
+import { RoleChanges } from './role-changes.js'
 
 /** Number of occurrences by `group: what`. */
 export type Coverage = Readonly<Record<string, number>>
-
-/** All kinds of entries, each of which must occur in some storm. */
-export const entryKinds: readonly Entry['kind'][] = [
-  'no-op',
-  'configure',
-  'redeem',
-  'admit',
-  'evict',
-  'revoke',
-  'assign',
-  'apply',
-  'refuse',
-  'expire',
-  'validate',
-  'limit',
-  'tune',
-  'split',
-  'finish',
-]
-
-const happenings = [
-  'snapshot installed',
-  'new leader met a round in progress',
-  'trained while nobody led',
-  'trained apart',
-  'averaged within a branch',
-  'returned from training apart',
-  'lost as it ended the run',
-] as const
-
-export const roleChanges: readonly string[] = [...roles, ...happenings]
 
 export class Counter {
   readonly #counts = new Map<string, number>()

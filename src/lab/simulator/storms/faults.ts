@@ -71,10 +71,7 @@ const kinds = {
     const peer = dice.pick(running(swarm))
     const other = peer === undefined ? undefined : dice.pick(othersThan(swarm, peer))
     if (peer === undefined || other === undefined) return null
-    return block(swarm, [
-      [peer, other],
-      [other, peer],
-    ])
+    return block(swarm, [...pairs([peer], [other]), ...pairs([other], [peer])])
   },
   'a peer is paused': ({ swarm, dice }) => pause(swarm, dice.pick(running(swarm))),
   'the leader is paused': ({ swarm }) => pause(swarm, leaderOf(swarm)),

@@ -18,7 +18,6 @@ import type { SimulatedSwarm } from '../swarm.js'
 interface Knowledge {
   readonly dice: Dice
   readonly ledger: LedgerState
-  readonly liar: PeerId
   readonly victim: PeerId
 }
 
@@ -140,9 +139,7 @@ export const lieKinds: readonly string[] = [...Object.keys(kinds), 'contribution
 /** Sends a lie from one peer to another, and returns its kind. */
 export function lie(swarm: SimulatedSwarm, dice: Dice, liar: string, victim: string): string {
   const { ledger } = swarm.invariants
-  const [from, to] = [liar, victim].map((name) => swarm.peers.get(name)?.id)
-  const kind = dice.pick(lieKinds)
-  if (from === undefined || to === undefined || kind === undefined) return 'nothing'
+  const kind = dice.pick(lieKinds)!
   if (kind === 'contribution') {
     const values = new Float32Array(swarm.task.dimensions).fill(dice.roll())
     const given = openOf(dice, ledger)
@@ -157,7 +154,7 @@ export function lie(swarm: SimulatedSwarm, dice: Dice, liar: string, victim: str
     swarm.injectContribution(liar, victim, manifest, payload)
   } else {
     const make: (known: Knowledge) => Message = kinds[kind as keyof typeof kinds]
-    swarm.inject(liar, victim, make({ dice, ledger, liar: from, victim: to }))
+    swarm.inject(liar, victim, make({ dice, ledger, victim: swarm.peer(victim).id }))
   }
   return kind
 }

@@ -11,7 +11,6 @@ import type { TraceLine } from '../options.js'
 import type { SimulatedPeer } from '../peer.js'
 import { SimulatedSwarm } from '../swarm.js'
 import { toyFigures } from '../toy-trainer.js'
-import type { TrainerFault } from '../trainer.js'
 import { Counter, type Coverage } from './coverage.js'
 import { faultKinds, inject, isPlainWorker, type StormState, slowdownFault, split } from './faults.js'
 import { lie } from './lies.js'
@@ -74,7 +73,6 @@ class Storm {
   readonly #progress: ProgressInvariant
   readonly #counter = new Counter()
   readonly #visitors: Visitors
-  readonly #sabotaged = new Map<string, TrainerFault>()
   /** Functions that undo the active faults. */
   readonly #undo = new Set<() => void>()
   /** When the last slow machine has its usual speed again. */
@@ -102,7 +100,7 @@ class Storm {
       sabotage: (peer) => {
         // 'not-finite' would not always show, as some codecs drop such values.
         if (peer === this.#broken) return 'wrong-norm'
-        return sabotage.chance(0.8) ? (this.#sabotaged.get(peer) ?? null) : null
+        return sabotage.chance(0.8) ? (this.#state.sabotaged.get(peer) ?? null) : null
       },
       // Reports are counted from the trace, so the swarm need not keep them.
       report: () => {},
@@ -119,7 +117,7 @@ class Storm {
       swarm: this.#swarm,
       dice: new Dice(seed, purposes.faults),
       liars: new Set(),
-      sabotaged: this.#sabotaged,
+      sabotaged: new Map(),
       isCalm: () => this.#undo.size === 0 && this.#swarm.clock.now >= this.#slowUntilMs,
     }
   }
@@ -129,7 +127,7 @@ class Storm {
     try {
       this.#begin()
       await this.#injectFaults()
-      this.#undoFaults()
+      for (const undo of this.#undo) this.#end(undo)
       await this.#outlastSlowdowns()
       await this.#outlastHangingTrainer()
       await this.#finish()
@@ -197,8 +195,7 @@ class Storm {
       if (undo === null) continue
       this.#faults++
       this.#counter.count('fault', kind)
-      this.#undo.add(undo)
-      this.#swarm.clock.after(this.#durationMs(), () => this.#end(undo))
+      this.#endAfter(this.#durationMs(), undo)
       return
     }
   }
@@ -208,17 +205,18 @@ class Storm {
     const peer = dice.pick([...swarm.peers.values()])
     if (peer === undefined) return
     swarm.handle(peer, { type: 'pause-requested', paused: true })
-    const undo = () => swarm.handle(peer, { type: 'pause-requested', paused: false })
-    this.#undo.add(undo)
-    swarm.clock.after(this.#durationMs(), () => this.#end(undo))
+    this.#endAfter(this.#durationMs(), () => swarm.handle(peer, { type: 'pause-requested', paused: false }))
   }
 
   /** Makes branches, which later faults and splits divide further. */
   #split(dice: Dice): void {
     const undo = split(this.#swarm, dice)
-    if (undo === null) return
+    if (undo !== null) this.#endAfter(dice.between(longFault.minMs, longFault.maxMs), undo)
+  }
+
+  #endAfter(ms: number, undo: () => void): void {
     this.#undo.add(undo)
-    this.#swarm.clock.after(dice.between(longFault.minMs, longFault.maxMs), () => this.#end(undo))
+    this.#swarm.clock.after(ms, () => this.#end(undo))
   }
 
   /**
@@ -236,10 +234,6 @@ class Storm {
     if (!this.#undo.delete(undo)) return
     this.#progress.faultEnded()
     undo()
-  }
-
-  #undoFaults(): void {
-    for (const undo of this.#undo) this.#end(undo)
   }
 
   async #outlastSlowdowns(): Promise<void> {

@@ -5,357 +5,250 @@ import type { Effect, EffectOf, PeerEvent } from '../../../protocol/core/events.
 import type { Assignment, Entry } from '../../../protocol/core/ledger/entries.js'
 import type { Message, Topic } from '../../../protocol/core/messages.js'
 
-export class TraceFormatter {
-  constructor(private readonly nameOf: (peer: PeerId) => string) {}
+type NameOf = (peer: PeerId) => string
+type Text<Item> = (item: Item, nameOf: NameOf) => string
 
-  event(event: PeerEvent): string {
-    switch (event.type) {
-      case 'started':
-        return event.holding.length === 0
-          ? 'started'
-          : `started with ${event.holding.map(({ assignment }) => assignment).join(', ')} on disk`
-      case 'message':
-        return `${this.nameOf(event.from)} says: ${this.#message(event.message)}`
-      case 'connected':
-      case 'disconnected':
-        return `${event.type} ${event.type === 'connected' ? 'to' : 'from'} ${this.nameOf(event.peer)}`
-      case 'timer':
-        return `timer ${event.name}`
-      case 'persisted':
-        return `durable up to entry ${event.index} of term ${event.term}`
-      case 'payload-held':
-        return `payload ${short(event.payload)} is available and durable`
-      case 'payload-failed':
-        return `payload ${short(event.payload)} could not be fetched: ${event.reason}`
-      case 'snapshot-saved':
-        return `the snapshot up to entry ${event.index} is durable`
-      case 'contribution': {
-        const { from, manifest, problem } = event
-        return `contribution ${manifest.assignment} from ${this.nameOf(from)} has arrived: ${problem ?? 'valid and durable'}`
-      }
-      case 'contribution-incomplete':
-        return `chunks of contribution ${event.manifest.assignment} from ${this.nameOf(event.from)} are missing`
-      case 'pull-failed':
-        return `contribution ${event.manifest.assignment} could not be pulled: ${event.reason}`
-      case 'outer-applied':
-        return `version ${event.version} is computed`
-      case 'outer-failed':
-        return `version ${event.version} could not be computed: ${event.reason}`
-      case 'snapshot-installed':
-        return `snapshot of version ${event.ledger.version} is installed, up to entry ${event.ledger.index}`
-      case 'snapshot-failed':
-        return `the snapshot could not be installed: ${event.reason}`
-      case 'broadcast-made':
-        return `the broadcast of version ${event.version} ${'problem' in event.made ? `failed: ${event.made.problem}` : 'is made'}`
-      case 'probed':
-        return `contribution ${event.assignment} ${event.gains === null ? 'could not be' : 'is'} probed`
-      case 'theta-ready':
-        return `version ${event.version} is fetched`
-      case 'theta-failed':
-        return `version ${event.version} could not be fetched: ${event.reason}`
-      case 'stepped':
-        return `step ${event.step} of ${event.assignment}`
-      case 'trained':
-        return `round ${event.manifest.assignment} is trained and its contribution durable`
-      case 'aggregated':
-        return `the average for ${event.manifest.assignment} is ready`
-      case 'contribution-published':
-        return `contribution ${event.assignment} is published`
-      case 'training-failed':
-        return `round ${event.assignment} failed: ${event.reason}`
-      case 'model-ready':
-        return `the model of version ${event.version} is fetched`
-      case 'model-failed':
-        return `the model of version ${event.version} could not be fetched: ${event.reason}`
-      case 'best-kept':
-        return `version ${event.version}, the best, is ${event.problem === null ? 'saved' : `missing: ${event.problem}`}`
-      case 'trained-apart':
-        return `${event.trained.steps} steps are trained apart`
-      case 'copy-fetched':
-        return event.problem === null
-          ? 'the copy has arrived'
-          : `the copy could not be fetched: ${event.problem}`
-      case 'steps-timed':
-        return `a step takes ${Math.round(event.ms)} ms`
-      case 'download-timed':
-        return `a download takes ${Math.round(event.ms)} ms`
-      case 'merge-declined':
-        return "the run's model is better than any merge"
-      case 'apart-failed':
-        return `training apart failed: ${event.reason}`
-      case 'validated':
-        return `version ${event.version} is validated`
-      case 'validation-failed':
-        return `version ${event.version} could not be validated: ${event.reason}`
-      case 'pause-requested':
-        return `its user ${event.paused ? 'pauses' : 'continues'} it`
-      case 'moved':
-        return `now reachable at ${event.addresses.join(', ')}`
-      case 'ticket-shown':
-        return `${this.nameOf(event.applicant.id)} shows its ticket`
-      case 'shut-out-requested':
-        return `its user revokes ${this.nameOf(event.who)}: ${event.reason}`
-      case 'run-stop-requested':
-        return 'asked to stop the whole run'
-      case 'stop-requested':
-        return 'stopped by its user'
-      default:
-        return event satisfies never
-    }
+/** A text for every kind of item. */
+type Texts<Item extends Record<Key, string>, Key extends string> = {
+  readonly [Kind in Item[Key]]: Text<Item & Record<Key, Kind>>
+}
+
+export const eventText: Text<PeerEvent> = (event, nameOf) =>
+  (events[event.type] as Text<PeerEvent>)(event, nameOf)
+
+export const effectText: Text<Effect> = (effect, nameOf) =>
+  (effects[effect.type] as Text<Effect>)(effect, nameOf)
+
+const messageText: Text<Message> = (message, nameOf) =>
+  (messages[message.type] as Text<Message>)(message, nameOf)
+
+const entryText: Text<Entry> = (entry, nameOf) => {
+  const text = (ledgerEntries[entry.kind] as Text<Entry>)(entry, nameOf)
+  return entry.kind === 'speed' ? text : `${entry.term}.${entry.index} ${text}`
+}
+
+const events: Texts<PeerEvent, 'type'> = {
+  started: ({ holding }) =>
+    holding.length === 0
+      ? 'started'
+      : `started with ${holding.map(({ assignment }) => assignment).join(', ')} on disk`,
+  message: ({ from, message }, nameOf) => `${nameOf(from)} says: ${messageText(message, nameOf)}`,
+  connected: ({ peer }, nameOf) => `connected to ${nameOf(peer)}`,
+  disconnected: ({ peer }, nameOf) => `disconnected from ${nameOf(peer)}`,
+  timer: ({ name }) => `timer ${name}`,
+  persisted: ({ index, term }) => `durable up to entry ${index} of term ${term}`,
+  'payload-held': ({ payload }) => `payload ${short(payload)} is available and durable`,
+  'payload-failed': ({ payload, reason }) => `payload ${short(payload)} could not be fetched: ${reason}`,
+  'snapshot-saved': ({ index }) => `the snapshot up to entry ${index} is durable`,
+  contribution: ({ from, manifest, problem }, nameOf) =>
+    `contribution ${manifest.assignment} from ${nameOf(from)} has arrived: ${problem ?? 'valid and durable'}`,
+  'contribution-incomplete': ({ manifest, from }, nameOf) =>
+    `chunks of contribution ${manifest.assignment} from ${nameOf(from)} are missing`,
+  'pull-failed': ({ manifest, reason }) =>
+    `contribution ${manifest.assignment} could not be pulled: ${reason}`,
+  'outer-applied': ({ version }) => `version ${version} is computed`,
+  'outer-failed': ({ version, reason }) => `version ${version} could not be computed: ${reason}`,
+  'snapshot-installed': ({ ledger }) =>
+    `snapshot of version ${ledger.version} is installed, up to entry ${ledger.index}`,
+  'snapshot-failed': ({ reason }) => `the snapshot could not be installed: ${reason}`,
+  'broadcast-made': ({ version, made }) =>
+    `the broadcast of version ${version} ${'problem' in made ? `failed: ${made.problem}` : 'is made'}`,
+  probed: ({ assignment, gains }) =>
+    `contribution ${assignment} ${gains === null ? 'could not be' : 'is'} probed`,
+  'theta-ready': ({ version }) => `version ${version} is fetched`,
+  'theta-failed': ({ version, reason }) => `version ${version} could not be fetched: ${reason}`,
+  stepped: ({ step, assignment }) => `step ${step} of ${assignment}`,
+  trained: ({ manifest }) => `round ${manifest.assignment} is trained and its contribution durable`,
+  aggregated: ({ manifest }) => `the average for ${manifest.assignment} is ready`,
+  'contribution-published': ({ assignment }) => `contribution ${assignment} is published`,
+  'training-failed': ({ assignment, reason }) => `round ${assignment} failed: ${reason}`,
+  'model-ready': ({ version }) => `the model of version ${version} is fetched`,
+  'model-failed': ({ version, reason }) => `the model of version ${version} could not be fetched: ${reason}`,
+  'best-kept': ({ version, problem }) =>
+    `version ${version}, the best, is ${problem === null ? 'saved' : `missing: ${problem}`}`,
+  'trained-apart': ({ trained }) => `${trained.steps} steps are trained apart`,
+  'copy-fetched': ({ problem }) =>
+    problem === null ? 'the copy has arrived' : `the copy could not be fetched: ${problem}`,
+  'steps-timed': ({ ms }) => `a step takes ${Math.round(ms)} ms`,
+  'download-timed': ({ ms }) => `a download takes ${Math.round(ms)} ms`,
+  'merge-declined': () => "the run's model is better than any merge",
+  'apart-failed': ({ reason }) => `training apart failed: ${reason}`,
+  validated: ({ version }) => `version ${version} is validated`,
+  'validation-failed': ({ version, reason }) => `version ${version} could not be validated: ${reason}`,
+  'pause-requested': ({ paused }) => `its user ${paused ? 'pauses' : 'continues'} it`,
+  moved: ({ addresses }) => `now reachable at ${addresses.join(', ')}`,
+  'ticket-shown': ({ applicant }, nameOf) => `${nameOf(applicant.id)} shows its ticket`,
+  'shut-out-requested': ({ who, reason }, nameOf) => `its user revokes ${nameOf(who)}: ${reason}`,
+  'run-stop-requested': () => 'asked to stop the whole run',
+  'stop-requested': () => 'stopped by its user',
+}
+
+const effects: Texts<Effect, 'type'> = {
+  send: ({ to, message }, nameOf) => `to ${nameOf(to)}: ${messageText(message, nameOf)}`,
+  publish: ({ topic, message }, nameOf) => `on ${topicOf(topic)}: ${messageText(message, nameOf)}`,
+  subscribe: ({ topic }) => `subscribe to ${topicOf(topic)}`,
+  unsubscribe: ({ topic }) => `unsubscribe from ${topicOf(topic)}`,
+  'set-timer': ({ name, afterMs, spreadMs = 0 }) => {
+    const most = spreadMs === 0 ? '' : ` to ${(afterMs + spreadMs).toFixed(0)}`
+    return `timer ${name} in ${afterMs.toFixed(0)}${most} ms`
+  },
+  'cancel-timer': ({ name }) => `cancel timer ${name}`,
+  'shut-out': ({ who }, nameOf) => `disconnect ${nameOf(who)} for good`,
+  call: ({ peer }, nameOf) => `dial ${nameOf(peer)}`,
+  persist: persistText,
+  'hold-payload': ({ payload, donors }, nameOf) =>
+    `fetch payload ${short(payload)} from ${donors.map(nameOf).join(', ')}`,
+  'drop-payloads': ({ payloads }) => `drop ${payloads.length} payloads`,
+  'save-snapshot': ({ version, ledger }) =>
+    `save the snapshot of version ${version}, up to entry ${ledger.index}`,
+  'forget-replica': () => 'delete the ledger and all snapshots',
+  compact: ({ base }) => `compact the ledger up to entry ${base.index}`,
+  'apply-outer': ({ version, entry }) => `take the outer step to version ${version} with ${entry.assignment}`,
+  'fetch-snapshot': ({ version, donors }, nameOf) =>
+    `fetch the snapshot of version ${version} from ${donors.map(nameOf).join(', ')}`,
+  probe: ({ assignment }) => `probe contribution ${assignment} on held-out text`,
+  'keep-for-probe': ({ version }) => `keep version ${version} for a probe`,
+  'make-broadcast': ({ version, from, codec }) =>
+    `make the broadcast of version ${version}${from === null ? '' : ` in ${codec}`}`,
+  'fetch-theta': ({ broadcast, version, donors }, nameOf) =>
+    `fetch ${broadcast ? 'the broadcast of ' : ''}version ${version} from ${donors.map(nameOf).join(', ')}`,
+  'fetch-model': ({ version, donors }, nameOf) =>
+    `fetch the model of version ${version} from ${donors.map(nameOf).join(', ')}`,
+  'pull-contribution': ({ manifest, from }, nameOf) =>
+    `pull contribution ${manifest.assignment} from ${nameOf(from)}`,
+  train: ({ assignment }) => `train ${roundText(assignment)}`,
+  'train-apart': ({ mix, round, trained }) =>
+    `${mix === null ? '' : 'average two copies, then '}train ${round.steps} steps apart, since version ${trained.since}`,
+  'fetch-copy': ({ from }, nameOf) => `fetch a copy of the model of ${nameOf(from)}`,
+  'merge-apart': ({ assignment, weight }) =>
+    `measure how to merge version ${assignment.base} with the own model, of weight ${weight.toFixed(2)}`,
+  'forget-apart': () => 'delete the own model',
+  'abort-training': () => 'stop training',
+  'time-steps': () => 'time a few steps',
+  'time-download': () => 'time a download',
+  'cut-round-short': () => 'end the round after this step',
+  aggregate: ({ parts }) => `averages ${parts.map(({ assignment }) => assignment).join(', ')}`,
+  'publish-contribution': ({ manifest, topic }) =>
+    `publish contribution ${manifest.assignment} on ${topicOf(topic)}`,
+  'forget-contribution': ({ assignment, outcome }) =>
+    `delete contribution ${assignment} (${outcome ?? 'settled'})`,
+  validate: ({ version }) => `validate version ${version}`,
+  checkpoint: ({ version }) => `checkpoint version ${version}`,
+  'keep-best': ({ best }) => `keep version ${best.version} as the best`,
+  'say-farewell': ({ to }, nameOf) => `say farewell to ${nameOf(to)}`,
+  report: reportText,
+  end: ({ outcome, reason }) => `end: ${outcome} (${reason})`,
+}
+
+const ledgerEntries: Texts<Entry, 'kind'> = {
+  'no-op': ({ reason }) => `no-op (${reason})`,
+  configure: ({ next, voters, reason }, nameOf) => {
+    const set = (ids: readonly PeerId[]) => ids.map(nameOf).join(', ')
+    const change = next === null ? '' : `, changing to ${set(next)}`
+    return `voters ${set(voters)}${change} (${reason})`
+  },
+  revoke: ({ who, reason }, nameOf) => `revoke ${nameOf(who)} (${reason})`,
+  validate: ({ version }) => `validate version ${version}`,
+  admit: ({ name, replica }) => `admit ${name} as ${replica ? 'replica and worker' : 'worker'}`,
+  evict: ({ peer, reason }, nameOf) => `evict ${nameOf(peer)} (${reason})`,
+  assign: ({ assignment, window }, nameOf) =>
+    `assign ${nameOf(assignment.worker)} ${roundText(assignment)}, window ${window}`,
+  apply: ({ assignment, worker, staleness }, nameOf) =>
+    `apply ${assignment} from ${nameOf(worker)}, staleness ${staleness}`,
+  refuse: ({ assignment, worker, reason }, nameOf) =>
+    `refuse ${assignment} from ${nameOf(worker)} (${reason})`,
+  expire: ({ assignment, worker, reason }, nameOf) =>
+    `expire ${assignment} from ${nameOf(worker)} (${reason})`,
+  limit: ({ stop }) => `stop at ${JSON.stringify(stop)}`,
+  pause: ({ paused, peer }, nameOf) => `${paused ? 'pause' : 'continue'} ${nameOf(peer)}`,
+  redeem: ({ invitation, peer }, nameOf) => `redeem: a use of ${invitation} for ${nameOf(peer)}`,
+  forget: ({ peer }, nameOf) => `forget ${nameOf(peer)}`,
+  speed: ({ speed }) => `a benchmark gave ${speed.toPrecision(2)} steps per second`,
+  split: ({ batch, worker }, nameOf) => `split: ${batch.share} of a batch for ${nameOf(worker)}`,
+  tune: ({ tuning }) => `tune ${JSON.stringify(tuning)}`,
+  finish: ({ reason }) => `finish (${reason})`,
+}
+
+const messages: Texts<Message, 'type'> = {
+  heartbeat: ({ term, index, version }) => `heartbeat of term ${term}, entry ${index}, version ${version}`,
+  pulse: ({ phase, assignments, index }) =>
+    `${phase}${assignments.map((id) => ` ${id}`).join('')}, entry ${index}`,
+  join: ({ name, cluster, holding }) =>
+    `join as ${name} in ${cluster}${holding.length === 0 ? '' : `, working on ${holding.join(', ')}`}`,
+  welcome: ({ term, snapshot }) =>
+    `welcome to term ${term}${snapshot === null ? '' : `, fetch the snapshot of version ${snapshot.version}`}`,
+  'turned-away': ({ reason }) => `turned away: ${reason}`,
+  entries: ({ entries }, nameOf) => entries.map((entry) => entryText(entry, nameOf)).join('; '),
+  settled: ({ assignment, outcome }) => `${assignment} was settled: ${outcome ?? 'how is not known'}`,
+  redirect: ({ leader }, nameOf) =>
+    leader === null ? 'there is no leader' : `${nameOf(leader)} is the leader`,
+  append: ({ entries, prev, commit }, nameOf) => {
+    const texts = entries.map((entry) => entryText(entry, nameOf)).join('; ')
+    const after = `after ${prev.term}.${prev.index}`
+    return `${texts || 'nothing new'}, ${after}, committed up to ${commit}`
+  },
+  appended: ({ ok, index }) => (ok ? `durable up to ${index}` : `send the entries after ${index}`),
+  'ask-vote': ({ term, last, pre }) =>
+    `${pre ? 'would you vote' : 'vote'} for me in term ${term}? My ledger ends at ${last.term}.${last.index}`,
+  vote: ({ granted, pre, reason }) => {
+    const answer = granted ? (pre ? 'I would' : 'you have my vote') : 'no'
+    return `${answer}: ${reason}`
+  },
+  'take-over': () => 'take over as leader',
+  benchmark: ({ of }) => `benchmark your ${of}`,
+  benchmarked: ({ of, ms }) => `the benchmark of my ${of} gave ${Math.round(ms)} ms`,
+  'want-digest': ({ version }) => `what is your digest of version ${version}?`,
+  'digest-of': ({ stateDigest, version }) =>
+    stateDigest === null
+      ? `version ${version} is no longer here`
+      : `version ${version} has digest ${short(stateDigest)}`,
+  heal: ({ stateDigest, version }) => `most voters have digest ${short(stateDigest)} for version ${version}`,
+  version: ({ version }) => `version ${version} is ready`,
+  best: ({ best }) => `version ${best.version} is the best`,
+  homes: ({ homes }) => `how ${homes.length} homes are doing`,
+  kept: ({ version }) => `done with version ${version}, the best`,
+  dismiss: () => 'the run is complete',
+  offer: ({ manifest }) => `contribution ${manifest.assignment} is ready to be pulled`,
+  'base-ready': ({ assignment }) => `the version for round ${assignment} is here`,
+  'part-ready': ({ manifest }) => `contribution ${manifest.assignment} is ready to be averaged`,
+  'give-up': ({ assignment, reason }) => `giving up round ${assignment}: ${reason}`,
+  validated: ({ version }) => `version ${version} is validated`,
+  leave: ({ reason }) => `leaving: ${reason}`,
+  'shut-out': ({ who, reason }, nameOf) => `revoke ${nameOf(who)}: ${reason}`,
+  'stop-run': ({ by }) => `${by} stops the whole run`,
+  stopping: () => 'stopping with the run',
+  'ask-limit': ({ stop }) => `stop the run at ${JSON.stringify(stop)}`,
+  branching: ({ copies }) => `training apart, with ${copies.length} copies to fetch`,
+  reaches: ({ peers }, nameOf) => `connected to ${peers.map(nameOf).join(', ') || 'no other replica'}`,
+  farewell: () => 'farewell',
+}
+
+function persistText({ hard, entries, thenSend }: EffectOf<'persist'>, nameOf: NameOf): string {
+  const parts: string[] = []
+  if (hard !== null) {
+    const vote = hard.vote === null ? 'no vote' : `a vote for ${nameOf(hard.vote)}`
+    parts.push(`term ${hard.term} with ${vote}`)
   }
+  parts.push(...entries.map((entry) => entryText(entry, nameOf)))
+  const then = thenSend.map(({ to, message }) => `then to ${nameOf(to)}: ${messageText(message, nameOf)}`)
+  return `persist ${[parts.join('; ') || 'all earlier writes', ...then].join('; ')}`
+}
 
-  effect(effect: Effect): string {
-    switch (effect.type) {
-      case 'send':
-        return `to ${this.nameOf(effect.to)}: ${this.#message(effect.message)}`
-      case 'publish':
-        return `on ${topicOf(effect.topic)}: ${this.#message(effect.message)}`
-      case 'subscribe':
-        return `subscribe to ${topicOf(effect.topic)}`
-      case 'unsubscribe':
-        return `unsubscribe from ${topicOf(effect.topic)}`
-      case 'set-timer': {
-        const { name, afterMs, spreadMs = 0 } = effect
-        const most = spreadMs === 0 ? '' : ` to ${(afterMs + spreadMs).toFixed(0)}`
-        return `timer ${name} in ${afterMs.toFixed(0)}${most} ms`
-      }
-      case 'cancel-timer':
-        return `cancel timer ${effect.name}`
-      case 'shut-out':
-        return `disconnect ${this.nameOf(effect.who)} for good`
-      case 'call':
-        return `dial ${this.nameOf(effect.peer)}`
-      case 'persist':
-        return this.#persist(effect)
-      case 'hold-payload':
-        return `fetch payload ${short(effect.payload)} from ${effect.donors.map(this.nameOf).join(', ')}`
-      case 'drop-payloads':
-        return `drop ${effect.payloads.length} payloads`
-      case 'save-snapshot':
-        return `save the snapshot of version ${effect.version}, up to entry ${effect.ledger.index}`
-      case 'forget-replica':
-        return 'delete the ledger and all snapshots'
-      case 'compact':
-        return `compact the ledger up to entry ${effect.base.index}`
-      case 'apply-outer':
-        return `take the outer step to version ${effect.version} with ${effect.entry.assignment}`
-      case 'fetch-snapshot':
-        return `fetch the snapshot of version ${effect.version} from ${effect.donors.map(this.nameOf).join(', ')}`
-      case 'probe':
-        return `probe contribution ${effect.assignment} on held-out text`
-      case 'keep-for-probe':
-        return `keep version ${effect.version} for a probe`
-      case 'make-broadcast':
-        return `make the broadcast of version ${effect.version}${effect.from === null ? '' : ` in ${effect.codec}`}`
-      case 'fetch-theta':
-        return `fetch ${effect.broadcast ? 'the broadcast of ' : ''}version ${effect.version} from ${effect.donors.map(this.nameOf).join(', ')}`
-      case 'fetch-model':
-        return `fetch the model of version ${effect.version} from ${effect.donors.map(this.nameOf).join(', ')}`
-      case 'pull-contribution':
-        return `pull contribution ${effect.manifest.assignment} from ${this.nameOf(effect.from)}`
-      case 'train':
-        return `train ${this.#round(effect.assignment)}`
-      case 'train-apart':
-        return `${effect.mix === null ? '' : 'average two copies, then '}train ${effect.round.steps} steps apart, since version ${effect.trained.since}`
-      case 'fetch-copy':
-        return `fetch a copy of the model of ${this.nameOf(effect.from)}`
-      case 'merge-apart':
-        return `measure how to merge version ${effect.assignment.base} with the own model, of weight ${effect.weight.toFixed(2)}`
-      case 'forget-apart':
-        return 'delete the own model'
-      case 'abort-training':
-        return 'stop training'
-      case 'time-steps':
-        return 'time a few steps'
-      case 'time-download':
-        return 'time a download'
-      case 'cut-round-short':
-        return 'end the round after this step'
-      case 'aggregate':
-        return `averages ${effect.parts.map(({ assignment }) => assignment).join(', ')}`
-      case 'publish-contribution':
-        return `publish contribution ${effect.manifest.assignment} on ${topicOf(effect.topic)}`
-      case 'forget-contribution':
-        return `delete contribution ${effect.assignment} (${effect.outcome ?? 'settled'})`
-      case 'validate':
-        return `validate version ${effect.version}`
-      case 'checkpoint':
-        return `checkpoint version ${effect.version}`
-      case 'keep-best':
-        return `keep version ${effect.best.version} as the best`
-      case 'say-farewell':
-        return `say farewell to ${this.nameOf(effect.to)}`
-      case 'report':
-        return this.#report(effect)
-      case 'end':
-        return `end: ${effect.outcome} (${effect.reason})`
-      default:
-        return effect satisfies never
-    }
-  }
+function roundText({ id, steps, shard, position, base, merge }: Assignment): string {
+  if (merge !== undefined) return `${id}: a turn to merge with version ${base}`
+  return `${id}: ${steps} steps from ${position} on shard ${shard}, from version ${base}`
+}
 
-  #persist({ hard, entries, thenSend }: EffectOf<'persist'>): string {
-    const parts: string[] = []
-    if (hard !== null) {
-      const vote = hard.vote === null ? 'no vote' : `a vote for ${this.nameOf(hard.vote)}`
-      parts.push(`term ${hard.term} with ${vote}`)
-    }
-    parts.push(...entries.map((entry) => this.#entry(entry)))
-    const then = thenSend.map(({ to, message }) => `then to ${this.nameOf(to)}: ${this.#message(message)}`)
-    return `persist ${[parts.join('; ') || 'all earlier writes', ...then].join('; ')}`
-  }
-
-  #entry(entry: Entry): string {
-    const place = `${entry.term}.${entry.index}`
-    switch (entry.kind) {
-      case 'no-op':
-        return `${place} no-op (${entry.reason})`
-      case 'configure': {
-        const set = (voters: readonly PeerId[]) => voters.map(this.nameOf).join(', ')
-        const next = entry.next === null ? '' : `, changing to ${set(entry.next)}`
-        return `${place} voters ${set(entry.voters)}${next} (${entry.reason})`
-      }
-      case 'revoke':
-        return `${place} revoke ${this.nameOf(entry.who)} (${entry.reason})`
-      case 'validate':
-        return `${place} validate version ${entry.version}`
-      case 'admit':
-        return `${place} admit ${entry.name} as ${entry.replica ? 'replica and worker' : 'worker'}`
-      case 'evict':
-        return `${place} evict ${this.nameOf(entry.peer)} (${entry.reason})`
-      case 'assign':
-        return `${place} assign ${this.nameOf(entry.assignment.worker)} ${this.#round(entry.assignment)}, window ${entry.window}`
-      case 'apply':
-        return `${place} apply ${entry.assignment} from ${this.nameOf(entry.worker)}, staleness ${entry.staleness}`
-      case 'refuse':
-      case 'expire':
-        return `${place} ${entry.kind} ${entry.assignment} from ${this.nameOf(entry.worker)} (${entry.reason})`
-      case 'limit':
-        return `${place} stop at ${JSON.stringify(entry.stop)}`
-      case 'pause':
-        return `${place} ${entry.paused ? 'pause' : 'continue'} ${this.nameOf(entry.peer)}`
-      case 'redeem':
-        return `${place} redeem: a use of ${entry.invitation} for ${this.nameOf(entry.peer)}`
-      case 'forget':
-        return `${place} forget ${this.nameOf(entry.peer)}`
-      case 'speed':
-        return `a benchmark gave ${entry.speed.toPrecision(2)} steps per second`
-      case 'split':
-        return `${place} split: ${entry.batch.share} of a batch for ${this.nameOf(entry.worker)}`
-      case 'tune':
-        return `${place} tune ${JSON.stringify(entry.tuning)}`
-      case 'finish':
-        return `${place} finish (${entry.reason})`
-      default:
-        return entry satisfies never
-    }
-  }
-
-  #message(message: Message): string {
-    switch (message.type) {
-      case 'heartbeat':
-        return `heartbeat of term ${message.term}, entry ${message.index}, version ${message.version}`
-      case 'pulse':
-        return `${message.phase}${message.assignments.map((id) => ` ${id}`).join('')}, entry ${message.index}`
-      case 'join':
-        return `join as ${message.name} in ${message.cluster}${message.holding.length === 0 ? '' : `, working on ${message.holding.join(', ')}`}`
-      case 'welcome':
-        return `welcome to term ${message.term}${message.snapshot === null ? '' : `, fetch the snapshot of version ${message.snapshot.version}`}`
-      case 'turned-away':
-        return `turned away: ${message.reason}`
-      case 'entries':
-        return message.entries.map((entry) => this.#entry(entry)).join('; ')
-      case 'settled':
-        return `${message.assignment} was settled: ${message.outcome ?? 'how is not known'}`
-      case 'redirect':
-        return message.leader === null ? 'there is no leader' : `${this.nameOf(message.leader)} is the leader`
-      case 'append': {
-        const entries = message.entries.map((entry) => this.#entry(entry)).join('; ')
-        const after = `after ${message.prev.term}.${message.prev.index}`
-        return `${entries === '' ? 'nothing new' : entries}, ${after}, committed up to ${message.commit}`
-      }
-      case 'appended':
-        return message.ok ? `durable up to ${message.index}` : `send the entries after ${message.index}`
-      case 'ask-vote': {
-        const { term, last, pre } = message
-        return `${pre ? 'would you vote' : 'vote'} for me in term ${term}? My ledger ends at ${last.term}.${last.index}`
-      }
-      case 'vote': {
-        const { granted, pre, reason } = message
-        const answer = granted ? (pre ? 'I would' : 'you have my vote') : 'no'
-        return `${answer}: ${reason}`
-      }
-      case 'take-over':
-        return 'take over as leader'
-      case 'benchmark':
-        return `benchmark your ${message.of}`
-      case 'benchmarked':
-        return `the benchmark of my ${message.of} gave ${Math.round(message.ms)} ms`
-      case 'want-digest':
-        return `what is your digest of version ${message.version}?`
-      case 'digest-of':
-        return message.stateDigest === null
-          ? `version ${message.version} is no longer here`
-          : `version ${message.version} has digest ${short(message.stateDigest)}`
-      case 'heal':
-        return `most voters have digest ${short(message.stateDigest)} for version ${message.version}`
-      case 'version':
-        return `version ${message.version} is ready`
-      case 'best':
-        return `version ${message.best.version} is the best`
-      case 'homes':
-        return `how ${message.homes.length} homes are doing`
-      case 'kept':
-        return `done with version ${message.version}, the best`
-      case 'dismiss':
-        return 'the run is complete'
-      case 'offer':
-        return `contribution ${message.manifest.assignment} is ready to be pulled`
-      case 'base-ready':
-        return `the version for round ${message.assignment} is here`
-      case 'part-ready':
-        return `contribution ${message.manifest.assignment} is ready to be averaged`
-      case 'give-up':
-        return `giving up round ${message.assignment}: ${message.reason}`
-      case 'validated':
-        return `version ${message.version} is validated`
-      case 'leave':
-        return `leaving: ${message.reason}`
-      case 'shut-out':
-        return `revoke ${this.nameOf(message.who)}: ${message.reason}`
-      case 'stop-run':
-        return `${message.by} stops the whole run`
-      case 'stopping':
-        return 'stopping with the run'
-      case 'ask-limit':
-        return `stop the run at ${JSON.stringify(message.stop)}`
-      case 'branching':
-        return `training apart, with ${message.copies.length} copies to fetch`
-      case 'reaches':
-        return `connected to ${message.peers.map(this.nameOf).join(', ') || 'no other replica'}`
-      case 'farewell':
-        return 'farewell'
-      default:
-        return message satisfies never
-    }
-  }
-
-  #round({ id, steps, shard, position, base, merge }: Assignment): string {
-    if (merge !== undefined) return `${id}: a turn to merge with version ${base}`
-    return `${id}: ${steps} steps from ${position} on shard ${shard}, from version ${base}`
-  }
-
-  #report({ report }: EffectOf<'report'>): string {
-    switch (report.type) {
-      case 'refused':
-        return `refuse ${report.what}${report.from === null ? '' : ` from ${report.from}`}: ${report.reason}`
-      case 'warning':
-        return `warn: ${report.message}`
-      case 'deposed':
-        return `step down: ${report.reason}`
-      default:
-        return `report ${report.type}`
-    }
+function reportText({ report }: EffectOf<'report'>): string {
+  switch (report.type) {
+    case 'refused':
+      return `refuse ${report.what}${report.from === null ? '' : ` from ${report.from}`}: ${report.reason}`
+    case 'warning':
+      return `warn: ${report.message}`
+    case 'deposed':
+      return `step down: ${report.reason}`
+    default:
+      return `report ${report.type}`
   }
 }
 

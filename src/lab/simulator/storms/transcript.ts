@@ -4,7 +4,7 @@ import type { PeerId } from '../../../base/ids.js'
 import type { Effect, PeerEvent } from '../../../protocol/core/events.js'
 import type { Message } from '../../../protocol/core/messages.js'
 import type { TraceLine } from '../options.js'
-import { TraceFormatter } from './trace-format.js'
+import { effectText, eventText } from './trace-format.js'
 
 export interface TranscriptOptions {
   readonly nameOf: (peer: PeerId) => string
@@ -14,13 +14,12 @@ export interface TranscriptOptions {
 
 /** Returns lines such as `  1003 ms  bob: round a3 is trained`, with effects indented below. */
 export function transcript(lines: readonly TraceLine[], options: TranscriptOptions): string {
-  const words = new TraceFormatter(options.nameOf)
   const text: string[] = []
   for (const { at, peer, event, effects } of lines) {
     const shown = effects.filter((effect) => options.everything === true || !isRoutine(effect))
     if (shown.length === 0 && options.everything !== true && isRoutineEvent(event)) continue
-    text.push(`${at.toFixed(0).padStart(6)} ms  ${peer}: ${words.event(event)}`)
-    for (const effect of shown) text.push(`             -> ${words.effect(effect)}`)
+    text.push(`${at.toFixed(0).padStart(6)} ms  ${peer}: ${eventText(event, options.nameOf)}`)
+    for (const effect of shown) text.push(`             -> ${effectText(effect, options.nameOf)}`)
   }
   return `${text.join('\n')}\n`
 }
@@ -57,34 +56,14 @@ function isRoutine(effect: Effect): boolean {
   }
 }
 
-function isRoutineMessage(message: Message): boolean {
-  if (message.type === 'append') return message.entries.length === 0
-  return message.type === 'heartbeat' || message.type === 'pulse' || message.type === 'reaches'
-}
+const periodicMessages = ['heartbeat', 'pulse', 'reaches']
 
-function isRoutineEvent(event: PeerEvent): boolean {
-  switch (event.type) {
-    case 'timer':
-    case 'stepped':
-    case 'connected':
-    case 'disconnected':
-    case 'persisted':
-    case 'contribution-published':
-      return true
-    case 'message':
-      return [
-        'heartbeat',
-        'pulse',
-        'reaches',
-        'version',
-        'model',
-        'entries',
-        'farewell',
-        'append',
-        'appended',
-        'redirect',
-      ].includes(event.message.type)
-    default:
-      return false
-  }
-}
+const isRoutineMessage = (message: Message): boolean =>
+  message.type === 'append' ? message.entries.length === 0 : periodicMessages.includes(message.type)
+
+/** Events and received messages that get a line only if they have an effect that is shown. */
+const routineEvents = ['timer', 'stepped', 'connected', 'disconnected', 'persisted', 'contribution-published']
+const routineNews = [...periodicMessages, 'version', 'entries', 'farewell', 'append', 'appended', 'redirect']
+
+const isRoutineEvent = (event: PeerEvent): boolean =>
+  event.type === 'message' ? routineNews.includes(event.message.type) : routineEvents.includes(event.type)

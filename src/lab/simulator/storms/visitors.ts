@@ -15,8 +15,6 @@ import { Processes } from '../processes.js'
 import type { SimulatedSwarm } from '../swarm.js'
 import type { Counter } from './coverage.js'
 
-export const verdictKinds: readonly TicketVerdict[] = ['confirmed', 'unconfirmed', 'used-up', 'revoked']
-
 /** Enough to outlast the faults of most storms. */
 const arrivals = 60
 /** A new ticket follows after this many arrivals, so that last uses and revocations meet all kinds of faults. */
