@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { packageRoot } from '../../../src/base/node/package-root.js'
 import { mean, sum } from '../../../src/base/statistics.js'
 import { recordsOfRun } from '../../../src/lab/report/run-records.js'
-import { type RunRecord, recordsOf } from '../../../src/protocol/records.js'
+import { type RecordOf, type RunRecord, recordsOf } from '../../../src/protocol/records.js'
 import { Workplace, watched } from '../../cli/processes.js'
 import { succeeds } from '../docs/shell.js'
 
@@ -22,6 +22,9 @@ function writeLicenses(folder: string): string {
   writeFileSync(path, Buffer.concat(names.map((name) => readFileSync(join(licenses, name)))))
   return path
 }
+
+const sharesSteps = ({ teams = [] }: RecordOf<'tuned'>): boolean =>
+  teams.some(({ choice }) => choice === 'shared')
 
 describe('Three unequal peers on real text', () => {
   const place = new Workplace()
@@ -74,11 +77,11 @@ describe('Three unequal peers on real text', () => {
   it('get first rounds whose steps are proportional to their speeds (Eq. 6)', () => {
     const first = assigned().slice(0, peers.length)
     // If they are calibrated as nearly equal, the two peers in the north share their steps, and divide the batch instead.
-    const { teams, localSteps } = recordsOf(records, 'tuned')[0]
-    const isShared = teams?.some(({ choice }) => choice === 'shared') === true
+    const [tuned] = recordsOf(records, 'tuned')
+    const isShared = sharesSteps(tuned)
     const team = first.filter(({ worker }) => isShared && worker !== 'cygnus')
     assert.ok(new Set(team.map(({ steps }) => steps)).size <= 1, listing())
-    const mostSteps = isShared ? localSteps : Math.max(...first.map(({ steps }) => steps))
+    const mostSteps = isShared ? tuned.localSteps : Math.max(...first.map(({ steps }) => steps))
     for (const { steps, speed, maxSpeed } of first.filter((round) => !team.includes(round)))
       assert.ok(Math.abs(steps - (mostSteps * speed!) / maxSpeed!) <= 1, listing())
   })
@@ -86,17 +89,20 @@ describe('Three unequal peers on real text', () => {
   it('take more steps the faster they are', () => {
     // The first speed of each peer is a brief calibration, taken while the others start. The rest are measured in rounds.
     const later = assigned().slice(peers.length)
+    const hasShared = recordsOf(records, 'tuned').some(sharesSteps)
     const totals = peers
-      .map((peer) => later.filter(({ worker }) => worker === peer))
-      .map((rounds) => ({
+      .map((peer) => ({ peer, rounds: later.filter(({ worker }) => worker === peer) }))
+      .map(({ peer, rounds }) => ({
+        isInTeam: hasShared && peer !== 'cygnus',
         steps: sum(rounds.map(({ steps }) => steps)),
         speed: rounds.length === 0 ? 0 : mean(rounds.map(({ speed }) => speed!)),
       }))
       .sort((a, b) => a.speed - b.speed)
     assert.ok(totals.at(-1)!.steps > totals[0].steps, listing())
     // A peer can have one round fewer than another, which may outweigh a smaller difference in speed.
+    // Two peers that share their steps take equally many.
     for (const slower of totals)
       for (const faster of totals.filter(({ speed }) => speed >= 1.5 * slower.speed))
-        assert.ok(faster.steps > slower.steps, listing())
+        if (!(faster.isInTeam && slower.isInTeam)) assert.ok(faster.steps > slower.steps, listing())
   })
 })
