@@ -1,5 +1,5 @@
 // The world of a peer that runs in real time.
-import { monitorEventLoopDelay } from 'node:perf_hooks'
+import { monitorEventLoopDelay, performance as nodePerformance } from 'node:perf_hooks'
 import { setImmediate } from 'node:timers/promises'
 import type { LoopDelay } from './runtime/usage.js'
 import type { World } from './runtime/world.js'
@@ -26,6 +26,7 @@ export function loopDelay(): LoopDelay {
   return {
     start: () => histogram.enable(),
     stop: () => histogram.disable(),
+    idleMs: () => nodePerformance.eventLoopUtilization().idle,
     p99Ms: () => {
       const p99 = histogram.percentile(99) / 1e6
       return Number.isFinite(p99) ? Math.max(0, p99 - resolutionMs) : 0

@@ -14,15 +14,15 @@ import { Nest, type RunningPeer, ticketOf, tinySwarm } from './peers.js'
 describe('The bottleneck that a swarm names', () => {
   const nest = new Nest()
   const given = process.env
-  let syncMs = 0
+  let onSync: () => unknown
   beforeEach(async () => {
     // The real disk of a busy machine would be a second bottleneck.
     await nest.open(existsSync('/dev/shm') ? '/dev/shm' : undefined)
-    syncMs = 0
+    onSync = () => {}
     const handle = await open(nest.corpus)
     await handle.close()
     for (const method of ['sync', 'datasync'])
-      mock.method(Object.getPrototypeOf(handle), method, async () => syncMs > 0 && pause(syncMs))
+      mock.method(Object.getPrototypeOf(handle), method, async () => onSync())
   })
   afterEach(async () => {
     process.env = given
@@ -53,12 +53,17 @@ describe('The bottleneck that a swarm names', () => {
     assert.equal(await ofTwo({ slowdown: 200 }), 'computing')
   })
 
+  it('is computing if a busy processor holds up the writes', async () => {
+    onSync = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50)
+    assert.equal(await ofTwo({}), 'computing')
+  })
+
   it('is the network for a slow link', async () => {
-    assert.equal(await ofTwo({ maxUpload: 62_500 }), 'transfers')
+    assert.equal(await ofTwo({ maxUpload: 20_000 }), 'transfers')
   })
 
   it('is the disk for a slow disk', async () => {
-    syncMs = 100
+    onSync = () => pause(200)
     assert.equal(await ofTwo({}), 'saving')
   })
 
@@ -78,7 +83,7 @@ describe('The bottleneck that a swarm names', () => {
         stepMs: 100,
       })
       await founder.next('text')
-      hub.delayMs = 500
+      hub.delayMs = 1_500
       assert.equal(await namedBy(founder, ['anser']), 'data')
     } finally {
       await hub.close()

@@ -1,5 +1,6 @@
 // Divides a peer's time among its uses. A step reports afterwards how long it took, and so claims the time before that
-// report, whatever else the peer did meanwhile. The rest counts for what the peer was waiting for.
+// report, whatever else the peer did meanwhile. The rest counts for what the peer was waiting for, but only while its
+// event loop was idle. A busy loop delays every write and message, and neither the disk nor the link is to blame for that.
 
 import { sum } from '../../base/statistics.js'
 import { phaseOf } from '../../protocol/core/following/pulse.js'
@@ -10,6 +11,7 @@ import { type TimeSpent, type TimeUse, timeUses } from '../../protocol/wire/time
 interface Span {
   readonly use: TimeUse
   ms: number
+  idleMs: number
 }
 
 /** A step outlasts no more spans than this. Older ones are counted, so that an idle peer does not collect them. */
@@ -21,16 +23,22 @@ export class TimeMeter {
   #spans: Span[] = []
   /** When the spans end; null while the clock stands. */
   #at: number | null = null
+  #idleAt = 0
   #use: TimeUse | null = null
   #isValidating = false
   #writes = 0
   /** How long a step computes while no validation competes with it, as a moving average. */
   #usualMs: number | null = null
 
-  constructor(private readonly now: () => number) {}
+  /** @param idle a clock that runs only while the event loop waits */
+  constructor(
+    private readonly now: () => number,
+    private readonly idle = now,
+  ) {}
 
   start(): void {
     this.#at = this.now()
+    this.#idleAt = this.idle()
   }
 
   stop(): void {
@@ -42,7 +50,7 @@ export class TimeMeter {
   get spent(): TimeSpent | undefined {
     this.#advance()
     const spent = { ...this.#spent }
-    for (const { use, ms } of this.#spans) spent[use] += ms
+    for (const span of this.#spans) count(spent, span)
     if (sum(Object.values(spent)) === 0) return undefined
     return Object.fromEntries(timeUses.map((use) => [use, Math.round(spent[use])])) as TimeSpent
   }
@@ -72,9 +80,9 @@ export class TimeMeter {
     const parts = { computing: computed - validation, validation, data: dataMs, gradients: exchangeMs }
     const whole = sum(Object.values(parts))
     let unclaimed = whole
-    for (const { use, ms: length } of this.#spans.splice(0).reverse()) {
-      this.#spent[use] += Math.max(0, length - unclaimed)
-      unclaimed = Math.max(0, unclaimed - length)
+    for (const span of this.#spans.splice(0).reverse()) {
+      count(this.#spent, span, Math.max(0, span.ms - unclaimed))
+      unclaimed = Math.max(0, unclaimed - span.ms)
     }
     // Reports may arrive in a burst, after the time of their steps has been counted as computing.
     for (const [use, part] of Object.entries(parts))
@@ -83,12 +91,22 @@ export class TimeMeter {
 
   #advance(): void {
     if (this.#at === null || this.#use === null) return
-    const [now, use] = [this.now(), this.#writes > 0 ? 'saving' : this.#use]
-    if (this.#spans.at(-1)?.use !== use) this.#spans.push({ use, ms: 0 })
-    this.#spans.at(-1)!.ms += now - this.#at
+    const [now, idle, use] = [this.now(), this.idle(), this.#writes > 0 ? 'saving' : this.#use]
+    if (this.#spans.at(-1)?.use !== use) this.#spans.push({ use, ms: 0, idleMs: 0 })
+    const span = this.#spans.at(-1)!
+    span.ms += now - this.#at
+    span.idleMs += idle - this.#idleAt
     this.#at = now
-    for (const old of this.#spans.splice(0, this.#spans.length - openSpans)) this.#spent[old.use] += old.ms
+    this.#idleAt = idle
+    for (const old of this.#spans.splice(0, this.#spans.length - openSpans)) count(this.#spent, old)
   }
+}
+
+/** Adds `ms` of a span to its use and to computing, in the proportion in which the span was idle and busy. */
+function count(spent: Record<TimeUse, number>, span: Span, ms = span.ms): void {
+  const waited = span.idleMs < span.ms ? (ms * span.idleMs) / span.ms : ms
+  spent[span.use] += waited
+  spent.computing += Math.max(0, ms - waited)
 }
 
 /** What a peer is waiting for, unless it is in a step. */

@@ -8,11 +8,12 @@ import type { StepProgress } from '../../protocol/ports/trainer.js'
 import type { TimeOfStart } from '../../protocol/wire/time-spent.js'
 import { TimeMeter } from './time-meter.js'
 
-/** Measures how late the event loop runs. */
+/** Measures how late the event loop runs, and how long it has waited in all. */
 export interface LoopDelay {
   start(): void
   stop(): void
   p99Ms(): number
+  readonly idleMs: () => number
 }
 
 export type CountedTraffic = Pick<Traffic, 'sent' | 'received' | 'interClusterSent'>
@@ -34,7 +35,7 @@ export class UsageMeter {
     /** What the peer has sent in its earlier starts. */
     readonly earlier: Sent = { bytesSent: {}, interClusterBytes: 0 },
   ) {
-    this.time = new TimeMeter(now)
+    this.time = new TimeMeter(now, delay?.idleMs)
   }
 
   /** When the last round ended; null until then. */

@@ -60,6 +60,25 @@ describe("A peer's time", () => {
     assert.deepEqual(meter.spent, { ...none, transfers: 10, saving: 40 })
   })
 
+  it('blames neither the disk nor the link for the time in which its event loop is busy', async () => {
+    let busy = 0
+    meter = new TimeMeter(
+      () => now,
+      () => now - busy,
+    )
+    meter.start()
+    spend(100, 'fetching')
+    busy += 70
+    const write = meter.saving(Promise.resolve())
+    now += 40
+    busy += 35
+    await write
+    assert.deepEqual(meter.spent, { ...none, computing: 105, transfers: 30, saving: 5 })
+    spend(20, 'training')
+    step(20)
+    assert.deepEqual(meter.spent, { ...none, computing: 125, transfers: 30, saving: 5 })
+  })
+
   it('adds up to the time that has passed, and its shares to 100 %, whatever the steps claim', () => {
     const moments = fc.array(
       fc.tuple(fc.integer({ min: 1, max: 999 }), fc.constantFrom('training', 'fetching'), fc.nat(2_000)),
