@@ -111,6 +111,7 @@ export function rethrowing(handlers: MeshHandlers): MeshHandlers {
     incomplete: (...args) => queueMicrotask(() => handlers.incomplete(...args)),
     connected: (peer) => queueMicrotask(() => handlers.connected(peer)),
     disconnected: (peer) => queueMicrotask(() => handlers.disconnected(peer)),
+    revoked: (by, reason) => queueMicrotask(() => handlers.revoked(by, reason)),
     refused: (from, what, reason) => queueMicrotask(() => handlers.refused(from, what, reason)),
     transferring: (what, progress) => queueMicrotask(() => handlers.transferring(what, progress)),
     hello: (from, hello) =>

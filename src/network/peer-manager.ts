@@ -28,7 +28,7 @@ export interface PeerManagerOptions {
   readonly relays: readonly string[]
   /** This peer's own addresses. */
   readonly addresses: () => readonly string[]
-  readonly handlers: Pick<MeshHandlers, 'hello' | 'connected' | 'disconnected' | 'refused'>
+  readonly handlers: Pick<MeshHandlers, 'hello' | 'connected' | 'disconnected' | 'revoked' | 'refused'>
   readonly heartbeats: Pick<LivenessOptions, 'sendHeartbeat' | 'gossips'>
   /** Connects to a peer through another member. Resolves with whether that worked. */
   readonly detour: (peer: PeerId) => Promise<boolean>
@@ -80,6 +80,7 @@ export class PeerManager {
             connectionTo: (peer) => this.connectedPeers.connectionTo(peer),
             hangUp: drop,
             admitted: (peer) => this.connectedPeers.admitted(peer),
+            revoked: (by, reason) => handlers.revoked(by, reason),
             refused: (from, reason) => handlers.refused(from, 'peer', reason),
             malformed: (from, error) => malformed(from, 'admission request', error),
           })

@@ -81,6 +81,23 @@ describe('A revoked machine', () => {
     await stop(...(await Promise.all([joins('second', printed), joins('third', renewed)])))
   })
 
+  it('learns why and ends, also if it was suspended when the others hung up, and whenever it is resumed', async () => {
+    const sleeper = await joins('sleeper', (await succeed('ticket', 'run')).trim())
+    sleeper.process.kill('SIGSTOP')
+    try {
+      await succeed('revoke', 'run', 'sleeper', '--reason', 'left on a train')
+      // The others hang up meanwhile.
+      await staysOut('sleeper2', old)
+    } finally {
+      sleeper.process.kill('SIGCONT')
+    }
+    const resumed = () => place.run('join', '--resume', '--out', 'sleeper')
+    for (const { code, stderr } of [await sleeper.ended, await resumed()]) {
+      assert.match(stderr, /was revoked: left on a train/)
+      assert.equal(code, 6)
+    }
+  })
+
   it('takes no other holder of its ticket with it, and stays out of the resumed run', async () => {
     await stop(friend, founder)
     founder = place.start('up', '--resume', '--out', 'run', '--json')

@@ -23,6 +23,7 @@ export type Told =
       readonly payload: Uint8Array
     }
   | { readonly what: 'incomplete'; readonly from: PeerId; readonly manifest: Manifest }
+  | { readonly what: 'revoked'; readonly by: PeerId; readonly reason: string }
   | { readonly what: 'connected' | 'disconnected'; readonly peer: PeerId }
   | {
       readonly what: 'refused'
@@ -82,6 +83,7 @@ export async function startPeer(options: PeerOptions = {}): Promise<Peer> {
       connected: (peer) => tell({ what: 'connected', peer }),
       disconnected: (peer) => tell({ what: 'disconnected', peer }),
       refused: (from, thing, reason) => tell({ what: 'refused', from, thing, reason }),
+      revoked: (by, reason) => tell({ what: 'revoked', by, reason }),
       transferring: () => {},
       hello: hello ?? (() => ({ accepted: true, genesis: '{}', leader: null, leaderAddresses: [] })),
     },

@@ -48,6 +48,7 @@ export interface AdmissionControlOptions {
   readonly hangUp: (peer: PeerId, reason: string) => void
   /** Called once a peer counts as connected. */
   readonly admitted: (peer: PeerId) => void
+  readonly revoked: (by: PeerId, reason: string) => void
   readonly refused: (from: PeerId, reason: string) => void
   readonly malformed: (from: PeerId, error: unknown) => void
 }
@@ -242,6 +243,7 @@ export class AdmissionControl {
 
   #refusedBy(by: PeerId, refusal: Refusal): AdmissionResult {
     const words = this.parts.policy.explain(refusal)
+    if (refusal.kind === 'revoked' && this.parts.policy.knows(by)) this.parts.revoked(by, words)
     if (isTemporary(refusal)) this.#startTimeout(by)
     else {
       this.parts.gater.setForeign(by, words)

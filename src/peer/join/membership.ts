@@ -253,6 +253,10 @@ export class Membership implements AdmissionPolicy {
     return proof !== undefined && this.#problemOf(proof.applicant) === null
   }
 
+  knows(peer: PeerId): boolean {
+    return this.#proofs.has(peer) || this.checks.contacts.includes(peer)
+  }
+
   /** Whether one of this member's own invitations is known to admit no more machines. */
   hasClosed(invitation: PeerId): boolean {
     const { id: by } = this.parts.self
@@ -317,7 +321,7 @@ export class Membership implements AdmissionPolicy {
     // A visitor has nothing to give away, and the status of a run matters most when it has no leader.
     const isHarmless = this.isVisitor || (query.isVisit && applicant.through?.limits?.uses === undefined)
     const mayPass = verdict === 'unconfirmed' && (isHarmless || this.checks.isMember(applicant))
-    return mayPass ? { applicant, isConfirmed: false } : this.#refusalOf(verdict)
+    return mayPass ? { applicant, isConfirmed: false } : this.#refusalOf(verdict, query.holder)
   }
 
   /**
@@ -339,10 +343,10 @@ export class Membership implements AdmissionPolicy {
         : (last?.holder ?? genesis.founder) === holder
     if (!isOwn) return { kind: 'refused' }
     if (proved.kind === 'expired') return { kind: 'expired', at: proved.at, now }
-    if (isChainError(proved)) return this.#refusalOf('revoked')
+    if (isChainError(proved)) return this.#refusalOf('revoked', holder)
     const applicant = applicantOf(holder, chain, proved)
     const problem = this.#problemOf(applicant)
-    if (problem !== null) return this.#refusalOf(problem)
+    if (problem !== null) return this.#refusalOf(problem, holder)
     return covers(chain, offerOf(genesis)) ? applicant : { kind: 'out-of-scope' }
   }
 
@@ -356,8 +360,10 @@ export class Membership implements AdmissionPolicy {
     return this.checks.problem(applicant)
   }
 
-  #refusalOf(kind: Exclude<TicketVerdict, 'confirmed'>): Refusal {
-    return kind === 'revoked' ? { kind, now: this.parts.now() } : { kind }
+  #refusalOf(kind: Exclude<TicketVerdict, 'confirmed'>, holder: PeerId): Refusal {
+    if (kind !== 'revoked') return { kind }
+    const reason = this.checks.reasonAgainst(holder)
+    return { kind, now: this.parts.now(), ...(reason !== undefined && { reason }) }
   }
 
   /** A peer that knows no leader asks the founder, or else another member at each attempt. */

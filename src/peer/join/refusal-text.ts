@@ -18,7 +18,9 @@ export function refusalText(refusal: Refusal, run: RunId | null, now: number): s
     case 'expired':
       return `the ticket expired on ${isoMinute(refusal.at)}${clockNote(refusal.now, now)}`
     case 'revoked':
-      return 'this peer, its ticket, or the member that signed it was revoked'
+      return refusal.reason === undefined
+        ? 'this peer, its ticket, or the member that signed it was revoked'
+        : `this machine was revoked: ${refusal.reason}`
     case 'used-up':
       return 'the ticket admits a limited number of machines and has been used up'
     case 'closed':

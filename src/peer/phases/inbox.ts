@@ -56,6 +56,8 @@ export class Inbox implements MeshHandlers {
     this.#stage?.disconnected(peer)
   }
 
+  readonly revoked: MeshHandlers['revoked'] = (...told) => this.#pass((stage) => stage.revoked(...told))
+
   readonly refused: MeshHandlers['refused'] = (from, what, reason) =>
     this.reporter.report({ type: 'refused', what, from, reason })
 

@@ -120,6 +120,7 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
     },
     connected: (peer) => this.driver.dispatch({ type: 'connected', peer }),
     disconnected: (peer) => this.driver.dispatch({ type: 'disconnected', peer }),
+    revoked: (by, reason) => this.driver.dispatch({ type: 'refused-as-revoked', by, reason }),
   }
 
   /** Returns what another peer has asked for, or null if this peer does not have it. */

@@ -7,6 +7,7 @@ import type { PeerId } from '../../base/ids.js'
 import { heartbeatMs } from '../../protocol/core/deadlines.js'
 import { ledgerWithUncommitted } from '../../protocol/core/following/member.js'
 import { confirmsTicket } from '../../protocol/core/leading/membership/redeeming.js'
+import { revocationOf } from '../../protocol/core/ledger/ledger.js'
 import {
   type Applicant,
   needsUse,
@@ -47,9 +48,18 @@ export class TicketChecks {
 
   constructor(private readonly world: Pick<World, 'now' | 'later'>) {}
 
+  get #roster(): Roster | null {
+    return this.core?.state.replica?.ledger ?? this.stored
+  }
+
+  /** Returns why a peer was revoked, if this peer's committed ledger says so. */
+  reasonAgainst(peer: PeerId): string | undefined {
+    return this.#roster === null ? undefined : revocationOf(this.#roster, peer, null)
+  }
+
   /** Returns what this peer's committed ledger holds against a machine. */
   problem(applicant: Applicant): TicketProblem | null {
-    const roster = this.core?.state.replica?.ledger ?? this.stored
+    const roster = this.#roster
     if (roster === null) return null
     const revoked = applicant.showsTicket ? { ...roster.revoked, ...this.pending } : roster.revoked
     return ticketProblem({ ...roster, revoked }, applicant)

@@ -21,6 +21,7 @@ export const clientHandlers: MeshHandlers = {
   incomplete: () => {},
   connected: () => {},
   disconnected: () => {},
+  revoked: () => {},
   transferring: () => {},
   refused: () => {},
   hello: () => ({ accepted: false, reason: 'this is only a request for the status of a run', later: false }),

@@ -10,6 +10,7 @@ import { fetchModelBeforeLeaving, leave, leaveIfFree, leaveIfNoSuccessor } from 
 import { onEntries, onEntriesAppended, onHeartbeat, onRedirect, onWelcome } from './following/member.js'
 import { isUnsettled, publish } from './following/offering.js'
 import { onBestNamed } from './following/saving-best.js'
+import { onTurnedAway } from './following/shutting-out.js'
 import { onStopRun } from './following/stopping-run.js'
 import { getBaseVersion, onVerdict } from './following/worker.js'
 import { onGiveUp, onOffer } from './leading/arrivals.js'
@@ -25,7 +26,7 @@ import { onAskLimit } from './leading/stop.js'
 import type { LeaderMessage, MemberMessage, Message } from './messages.js'
 import { acceptTeamHead } from './sites/parts.js'
 import { onSitesTable } from './sites/table.js'
-import { change, changeWorker, emit, type StepContext } from './step-context.js'
+import { change, changeWorker, type StepContext } from './step-context.js'
 import { onPartReady } from './teams/head.js'
 import { onRemoteValidation } from './validation/collecting.js'
 
@@ -49,10 +50,7 @@ const fromLeader: Handlers<LeaderMessage> = {
     onWelcome(ctx, message)
     publishRestored(ctx)
   },
-  'turned-away'(ctx, _, { reason }) {
-    change(ctx, { ended: true })
-    emit(ctx, { type: 'end', outcome: 'turned-away', reason })
-  },
+  'turned-away': (ctx, _, { reason }) => onTurnedAway(ctx, reason),
   append(ctx, from, message) {
     onEntriesAppended(ctx, from, message)
     leaveIfFree(ctx)

@@ -70,6 +70,8 @@ interface Events {
   message: { from: PeerId; message: Message }
   connected: { peer: PeerId }
   disconnected: { peer: PeerId }
+  /** A known member refuses to let this peer reconnect, and says that it was revoked. */
+  'refused-as-revoked': { by: PeerId; reason: string }
   timer: { name: TimerName }
   /** The log is durable up to this entry, which belongs to this term. */
   persisted: { index: Index; term: Term }

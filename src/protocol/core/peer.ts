@@ -35,7 +35,7 @@ import {
   startNextOuterStep,
 } from './following/replica.js'
 import { onBestStored, saveIfBest } from './following/saving-best.js'
-import { shutOut } from './following/shutting-out.js'
+import { onRefusedAsRevoked, shutOut } from './following/shutting-out.js'
 import { stopWithRun } from './following/stopping-run.js'
 import { updateSubscriptions } from './following/subscriptions.js'
 import { reportTuned } from './following/tuned.js'
@@ -195,6 +195,7 @@ const eventHandlers: { readonly [Type in PeerEvent['type']]: Handler<EventOf<Typ
   message: (ctx, { from, message }) => onMessage(ctx, from, message),
   connected: (ctx, { peer }) => onConnected(ctx, peer),
   disconnected: (ctx, { peer }) => onDisconnected(ctx, peer),
+  'refused-as-revoked': (ctx, { by, reason }) => onRefusedAsRevoked(ctx, by, reason),
   timer: (ctx, { name }) => timerHandlers[name](ctx),
   persisted(ctx, durable) {
     noteDurable(ctx, durable.index, durable.term)

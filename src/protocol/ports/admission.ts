@@ -46,6 +46,8 @@ export interface AdmissionPolicy {
   confirm(query: TicketQuery, members: ConnectedMembers): Promise<TicketVerdict>
   /** Whether a peer on either side of an admission still belongs to the run. */
   stands(peer: PeerId): boolean
+  /** Whether a peer has proved its membership, or is a replica that this one remembers from its last start. */
+  knows(peer: PeerId): boolean
   /** Explains another peer's refusal to the user of this one. */
   explain(refusal: Refusal): string
   /** An unknown peer has connected. Called only until this peer has entered its run. */

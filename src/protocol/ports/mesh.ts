@@ -118,6 +118,8 @@ export interface MeshHandlers {
   incomplete(from: PeerId, manifest: Manifest): void
   connected(peer: PeerId): void
   disconnected(peer: PeerId): void
+  /** Called when a known member refuses this peer as revoked. */
+  revoked(by: PeerId, reason: string): void
   /** Called when data was dropped because it was malformed, oversized, forged or from another run. */
   refused(from: PeerId | null, what: string, reason: string): void
   hello(from: PeerId, hello: Hello): HelloAnswer
@@ -128,7 +130,7 @@ export interface MeshHandlers {
 /** A peer in its run, as seen by the network. */
 export type RunHandlers = Pick<
   MeshHandlers,
-  'message' | 'fits' | 'contribution' | 'incomplete' | 'connected' | 'disconnected'
+  'message' | 'fits' | 'contribution' | 'incomplete' | 'connected' | 'disconnected' | 'revoked'
 >
 
 /** Carries the messages of shared steps, directly from one member of the run to another. */

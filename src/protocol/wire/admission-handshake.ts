@@ -2,7 +2,7 @@
 import * as z from 'zod'
 import { bytesOf, type Chain, chainSchema, packChain, signatureSchema, unpackChain } from './certificates.js'
 import { CONTROL_CAP_BYTES } from './codec.js'
-import { addressesSchema, type Parsed, peerIdSchema, revocationsSchema } from './fields.js'
+import { addressesSchema, entryText, type Parsed, peerIdSchema, revocationsSchema } from './fields.js'
 
 const signSchema = bytesOf(32)
 const clock = z.int().nonnegative()
@@ -25,7 +25,8 @@ const refusalSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('unconfirmed') }),
   // Sent only to peers that were invited; `now` is the clock of the refusing peer, in ms since 1970.
   z.strictObject({ kind: z.literal('expired'), at: clock, now: clock }),
-  z.strictObject({ kind: z.literal('revoked'), now: clock }),
+  // The reason is given only to the peer that was revoked itself.
+  z.strictObject({ kind: z.literal('revoked'), now: clock, reason: entryText.optional() }),
 ])
 const refusedSchema = z.strictObject({ refusal: refusalSchema })
 

@@ -5,7 +5,7 @@ import { decode, encode, MalformedMessage } from './codec.js'
 import { runIdSchema } from './fields.js'
 
 /** Peers with different protocol versions refuse each other. The package's version is `0.PROTOCOL_VERSION.x`. */
-export const PROTOCOL_VERSION = 31
+export const PROTOCOL_VERSION = 32
 
 /** Describes another peer's protocol version, and says which machine to upgrade. @param own that of the reader */
 export function versionMismatch(

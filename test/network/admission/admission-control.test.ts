@@ -20,6 +20,7 @@ function controlWith(relay: PeerId | null = null) {
     connectionTo: () => undefined,
     hangUp: (peer) => hungUp.push(peer),
     admitted: () => assert.fail('a peer was admitted'),
+    revoked: () => {},
     refused: () => {},
     malformed: () => {},
   })

@@ -81,6 +81,7 @@ const { mesh, probe } = await createProbingMesh({
     fits: () => true,
     contribution: () => {},
     incomplete: () => {},
+    revoked: () => {},
     transferring: () => {},
     connected: (peer) => {
       tell({ what: 'connected', peer })

@@ -19,6 +19,7 @@ export function passwordPolicy(password: string): AdmissionPolicy {
     accept: async () => null,
     confirm: async () => 'confirmed',
     stands: () => true,
+    knows: () => true,
     explain: ({ kind }) => kind,
     arrived: () => {},
     left: () => {},

@@ -213,6 +213,19 @@ describe('Admission to a run', () => {
     await refusedWith(await coming({ run: host.run, invitation }), host, /was revoked/)
   })
 
+  for (const isKnown of [true, false])
+    it(`is ${isKnown ? '' : 'not '}in doubt if ${isKnown ? 'a remembered replica' : 'a stranger'} says that it was revoked`, async () => {
+      const host = await founding()
+      const member = await joined(host, host.genesis)
+      await member.mesh.close()
+      host.membership.revocations.add([{ who: member.mesh.self }])
+      const again = await coming({ run: host.run, chain: member.kept[0], key: member.key })
+      if (isKnown) again.membership.checks.contacts = [host.mesh.self]
+      await refusedWith(again, host, /was revoked/)
+      const senders = again.told.flatMap((told) => (told.what === 'revoked' ? [told.by] : []))
+      assert.deepEqual(senders, isKnown ? [host.mesh.self] : [])
+    })
+
   it('is not gained by being dialed, with a ticket that is used up', async () => {
     const host = await founding()
     lead(host.membership)

@@ -186,3 +186,30 @@ describe('A revoked peer whose certificates stay valid', () => {
     assert.deepEqual([revocationOf(next, worker, null), next.revoked], ['faulty', {}])
   })
 })
+
+describe('A member that is refused as revoked', () => {
+  const endings = (driven: Driven, by: PeerId) =>
+    driven.event({ type: 'refused-as-revoked', by, reason: 'stolen' }).of('end')
+  const ended = [{ type: 'end', outcome: 'turned-away', reason: 'stolen' }]
+  const cutOff = (isReplica: boolean) => member(isReplica).event({ type: 'disconnected', peer: founder })
+
+  it('ends if its leader says so, or another replica while it has no leader', () => {
+    for (const isReplica of [false, true]) {
+      assert.deepEqual(endings(member(isReplica), founder), ended)
+      assert.deepEqual(endings(cutOff(isReplica), third), ended)
+    }
+  })
+
+  it('believes no worker, and no other replica while its leader keeps it', () => {
+    for (const isReplica of [false, true]) {
+      assert.deepEqual(endings(cutOff(isReplica), worker), [])
+      assert.deepEqual(endings(member(isReplica), third), [])
+    }
+  })
+
+  it('does not believe a replica that was revoked itself', () => {
+    const driven = member(false)
+    entries(driven, { kind: 'revoke', who: third, reason: 'faulty', index: start + 1, term: 1 })
+    assert.deepEqual(endings(driven.event({ type: 'disconnected', peer: founder }), third), [])
+  })
+})

@@ -35,6 +35,7 @@ const events: Texts<PeerEvent, 'type'> = {
   message: ({ from, message }, nameOf) => `${nameOf(from)} says: ${messageText(message, nameOf)}`,
   connected: ({ peer }, nameOf) => `connected to ${nameOf(peer)}`,
   disconnected: ({ peer }, nameOf) => `disconnected from ${nameOf(peer)}`,
+  'refused-as-revoked': ({ by, reason }, nameOf) => `${nameOf(by)} refuses it: ${reason}`,
   timer: ({ name }) => `timer ${name}`,
   persisted: ({ index, term }) => `durable up to entry ${index} of term ${term}`,
   'payload-held': ({ payload }) => `payload ${short(payload)} is available and durable`,
