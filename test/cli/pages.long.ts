@@ -233,15 +233,17 @@ describe('The pages of a run', function () {
   })
 
   it('join the next stage, end with the run, and keep the model after everyone has left', async () => {
+    // The stage takes 80 s, and so outlasts the wait for a slow tab.
     up = resume(
       '--set',
       'run.inner.learningRate=0.002',
       '--set',
-      `run.stop.versions=${(await status()).version + 60}`,
+      `run.stop.versions=${(await status()).version + 300}`,
     )
     await shows(page, 'steps/s, all peers')
     await tabContributes()
     await tab.getByRole('button', { name: 'Pause' }).click()
+    await up.ended
     await shows(page, 'the run has ended')
     await compareFigures()
     const state = stateInHistory(folder)
