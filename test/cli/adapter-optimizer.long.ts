@@ -57,7 +57,8 @@ describe('A fine-tune on facts, of a model with large weights', () => {
 
   it('uses Muon on all peers, also when it is resumed', async () => {
     const first = await trainWithMuon()
-    assert.ok((await trainWithMuon('--resume', '--set', 'run.stop.epochs=4')) < first)
+    const resumed = await trainWithMuon('--resume', '--set', 'run.stop.epochs=4')
+    assert.ok(resumed < first, `the loss went from ${first} to ${resumed}`)
   })
 
   it('uses Muon at private sites if it is asked for', async () => {
