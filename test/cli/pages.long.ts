@@ -29,7 +29,7 @@ run:
 `
 
 describe('The pages of a run', function () {
-  this.timeout(600_000)
+  this.timeout(300_000)
   this.bail(true)
   const place = new Workplace()
   const folder = join(place.folder, 'run')
@@ -48,7 +48,7 @@ describe('The pages of a run', function () {
     onLoopback(await place.succeed('ticket', 'run', '--link', ...options))
   async function open(url: string, context?: ReturnType<Page['context']>): Promise<Page> {
     const opened = await (context ?? (await browser.newContext())).newPage()
-    opened.setDefaultTimeout(240_000)
+    opened.setDefaultTimeout(60_000)
     await opened.goto(url)
     return opened
   }
@@ -233,7 +233,7 @@ describe('The pages of a run', function () {
   })
 
   it('join the next stage, end with the run, and keep the model after everyone has left', async () => {
-    // The stage has to last until even a slow tab has contributed.
+    // The stage takes 80 s, and so outlasts the wait for a slow tab.
     up = resume(
       '--set',
       'run.inner.learningRate=0.002',
