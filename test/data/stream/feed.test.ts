@@ -1,8 +1,9 @@
 // From blocks to batches: reading ahead, the cache on disk, and the rows of a step.
 import assert from 'node:assert/strict'
-import { appendFileSync, readdirSync, rmSync, truncateSync } from 'node:fs'
+import { appendFileSync, existsSync, readdirSync, rmSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
+import { BackgroundWrites } from '../../../src/peer/dataset/stream/background-writes.js'
 import { cachedBlocks } from '../../../src/peer/dataset/stream/block-cache.js'
 import { ownCursors } from '../../../src/peer/dataset/stream/own-cursors.js'
 import { type ReadBlock, TokenFeed } from '../../../src/protocol/inner/token-feed.js'
@@ -105,7 +106,13 @@ describe('The feed of a streamed dataset', () => {
 
 describe('The cache of blocks', () => {
   const folder = datasetFolder()
-  const options = { blockTokens, isWide: false, dataset: 'geese', maxBytes: 500 }
+  const options = {
+    blockTokens,
+    isWide: false,
+    dataset: 'geese',
+    maxBytes: 500,
+    writes: new BackgroundWrites(),
+  }
 
   it('keeps the latest within its limit, also across a restart, and replaces a damaged one', async () => {
     const { read, reads } = countingFeed()
@@ -132,6 +139,19 @@ describe('The cache of blocks', () => {
     rmSync(blocks, { recursive: true })
     for (const block of [1, 2, 1, 2]) assert.equal((await cached(0, cursorAt(block))).tokens[0], 40 * block)
     assert.deepEqual(reads, [1, 1, 2])
+  })
+
+  it('finishes the block that it is writing when its peer stops, and writes no other', async () => {
+    const { read } = countingFeed()
+    const [blocks, writes] = [join(folder(), 'stopping'), new BackgroundWrites()]
+    const cached = cachedBlocks(blocks, read, { ...options, writes })
+    const names = () => readdirSync(blocks)
+    const first = cached(0, cursorAt(1))
+    while (!existsSync(blocks)) await setImmediate()
+    await writes.close()
+    assert.match(names().join(), /^0-1-\w+$/)
+    await Promise.all([first, cached(0, cursorAt(2))])
+    assert.match(names().join(), /^0-1-\w+$/)
   })
 })
 

@@ -10,6 +10,7 @@ import type { Block, Cursor } from '../../../protocol/inner/token-stream.js'
 import { type BlockFormat, decodeBlock, encodeBlock } from '../../../protocol/wire/block.js'
 import { writeFileAtomically } from '../../store/atomic.js'
 import { errorCode } from '../../store/store-error.js'
+import type { BackgroundWrites } from './background-writes.js'
 
 /** The most that a peer's cache holds. */
 export const blockCacheBytes = 2 ** 30
@@ -17,6 +18,7 @@ export const blockCacheBytes = 2 ** 30
 export interface CacheOptions extends BlockFormat {
   /** Identifies the dataset and how it is read. */
   readonly dataset: string
+  readonly writes: BackgroundWrites
   readonly maxBytes?: number
 }
 
@@ -27,7 +29,7 @@ export type CachedBlocks = (shard: number, cursor: Cursor, given?: Block) => Pro
 export function cachedBlocks(
   folder: string,
   read: ReadBlock,
-  { dataset, maxBytes = blockCacheBytes, ...format }: CacheOptions,
+  { dataset, writes, maxBytes = blockCacheBytes, ...format }: CacheOptions,
 ): CachedBlocks {
   const reading = new Map<string, Promise<Block>>()
   const sizes = new LRUCache<string, number>({
@@ -50,9 +52,11 @@ export function cachedBlocks(
         // A file that is damaged or gone is replaced.
       }
     const block = await get()
-    const bytes = encodeBlock(block)
-    await store(path, bytes)
-    sizes.set(name, bytes.length)
+    await writes.run(async () => {
+      const bytes = encodeBlock(block)
+      await store(path, bytes)
+      sizes.set(name, bytes.length)
+    })
     return block
   }
   return (shard, cursor, given) => {

@@ -19,6 +19,7 @@ import { encodeBlock } from '../../../protocol/wire/block.js'
 import { predictionsOf } from '../../../training/model/config.js'
 import type { Reporter } from '../../reporter.js'
 import type { PeerPaths } from '../../store/run-paths.js'
+import { BackgroundWrites } from './background-writes.js'
 import { blockCacheBytes, type CachedBlocks, cachedBlocks } from './block-cache.js'
 import { OwnBlocks } from './own-blocks.js'
 import { ownCursors } from './own-cursors.js'
@@ -57,6 +58,7 @@ export class DatasetStream {
   readonly simulation = new AbortController()
   readonly #own: OwnBlocks
   readonly #members: MemberBlocks
+  readonly #writes = new BackgroundWrites()
   #mesh: Pick<Mesh, 'fetch'> | undefined
   /** Gives what this peer has cached or can read, and never waits for another. */
   #local: CachedBlocks
@@ -110,14 +112,15 @@ export class DatasetStream {
     const listed = keyOf({ content, stream, packing, readerStamp })
     // The list of a large dataset does not show every edit. After one, a run begins a stage, and a site just goes on.
     const dataset = keyOf({ listed, edition: isPrivate(run) ? this.times : stageOf(genesis) })
-    this.#local = cachedBlocks(paths.blocks, this.#own.read, { ...formatOf(this.manifest), dataset })
+    const writes = this.#writes
+    this.#local = cachedBlocks(paths.blocks, this.#own.read, { ...formatOf(this.manifest), dataset, writes })
     const own = isPrivate(run) ? await ownCursors(paths.cursors, listed) : null
     if (own !== null) this.feed.restore(own.known)
     // A round and the reading ahead often wait for the same block.
     const shared = keptInMemory(this.#supply, 2)
     this.#read = async (shard, cursor) => {
       const block = await shared(shard, cursor)
-      await own?.add(block.next)
+      if (own !== null) await writes.run(() => own.add(block.next))
       return block
     }
     this.files?.prepare(folder)
@@ -168,6 +171,6 @@ export class DatasetStream {
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#members.close(), this.files?.close()])
+    await Promise.all([this.#members.close(), this.files?.close(), this.#writes.close()])
   }
 }
