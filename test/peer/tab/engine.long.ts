@@ -116,7 +116,13 @@ describe('The engine of a tab', () => {
     await own.close()
   }
 
-  it('gets the same results as Node', async () => trainsAsNode(await browser.newPage(), '127.0.0.1', 'auto'))
+  it('gets the same results as Node, and without a GPU downloads only the smaller runtime', async () => {
+    const page = await browser.newPage()
+    const asked: string[] = []
+    page.on('request', (request) => asked.push(request.url()))
+    await trainsAsNode(page, '127.0.0.1', 'auto')
+    assert.deepEqual(asked.join().match(/[\w.-]+\.wasm\b(?!\.)/g), ['ort-wasm-simd-threaded.wasm'])
+  })
 
   it('gets them for a Llama, too', async () =>
     trainsAsNode(await browser.newPage(), '127.0.0.1', 'auto', 'llama'))
@@ -139,11 +145,16 @@ describe('The engine of a tab', () => {
       await trainsAsNode(await browser.newPage(), '127.0.0.1', 'auto', 'llama', 'adamw', adapted, family)
     })
 
-  // The two hosts get different builds of the runtime.
-  for (const host of ['127.0.0.1', 'friend.test'])
-    for (const bits of [16, 8, 4] as const)
-      it(`gets them for adapters over a base in ${bits} bits, with a page from ${host}`, async () =>
-        trainsAsNode(await browser.newPage(), host, 'auto', 'llama', 'adamw', await adaptersOver(bits)))
+  for (const bits of [16, 8, 4] as const)
+    it(`gets them for adapters over a base in ${bits} bits`, async () =>
+      trainsAsNode(
+        await browser.newPage(),
+        'friend.test',
+        'auto',
+        'llama',
+        'adamw',
+        await adaptersOver(bits),
+      ))
 
   describe('on a GPU, which is emulated here', () => {
     let withGpu: Browser
@@ -161,6 +172,18 @@ describe('The engine of a tab', () => {
       await trainsAsNode(await withGpu.newPage(), '127.0.0.1', 'onnx-webgpu', 'gpt')
       await trainsAsNode(await withGpu.newPage(), '127.0.0.1', 'onnx-webgpu', 'llama', 'muon')
     })
+
+    // With a GPU, the processor too is used through the larger build of the runtime.
+    for (const bits of [16, 8, 4] as const)
+      it(`gets them on the processor for adapters over a base in ${bits} bits`, async () =>
+        trainsAsNode(
+          await withGpu.newPage(),
+          '127.0.0.1',
+          'onnx-wasm',
+          'llama',
+          'adamw',
+          await adaptersOver(bits),
+        ))
 
     it('gets them for a Llama with AdamW', async () =>
       trainsAsNode(await withGpu.newPage(), '127.0.0.1', 'onnx-webgpu', 'llama'))

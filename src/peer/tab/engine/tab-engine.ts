@@ -8,6 +8,7 @@ import { deviceEngine } from '../../../training/engine/onnx/device-engine.js'
 import { refuseEmulation } from '../../../training/engine/onnx/providers.js'
 import type { EngineChoice, Work } from '../../../training/engine/open-engine.js'
 import { reasonOf } from '../../runtime/reason.js'
+import { hasGpu } from './has-gpu.js'
 import { memory, threads } from './limits.js'
 import { tabPlan } from './tab-memory.js'
 
@@ -39,8 +40,7 @@ async function kindFor({ model, options, batch }: Work): Promise<Chosen> {
         ? 'this browser does not let pages use a GPU'
         : 'browsers let pages use the GPU only over https: ask for a link that begins with it (skein up --link-at)',
     }
-  if ((await navigator.gpu.requestAdapter()) === null)
-    return { kind: 'wasm', reason: 'this browser found no GPU that pages may use' }
+  if (!(await hasGpu())) return { kind: 'wasm', reason: 'this browser found no GPU that pages may use' }
   try {
     await refuseEmulation()
     await selfCheck('WebGPU', makerOf('webgpu'), model.kind, options.method)

@@ -7,6 +7,7 @@ import { isOfLanguage } from '../../../training/model/config.js'
 import { templateOfRun } from '../../checkpoints/checkpoint-metadata.js'
 import { Reporter } from '../../reporter.js'
 import { reasonOf } from '../../runtime/reason.js'
+import { hasGpu } from '../engine/has-gpu.js'
 import type { TabCommand, TabEvent } from '../messages.js'
 import type { RtcOpenRequest } from '../rtc-messages.js'
 import { peerConnections } from '../stand-ins/webrtc.js'
@@ -16,7 +17,7 @@ import { isKept } from './tab-base.js'
 import { prepareTab, TabPeer } from './tab-peer.js'
 
 /** Download size of ONNX Runtime, which is twice as large with GPU support. */
-const engineBytes = 'gpu' in navigator ? 7.2e6 : 3.8e6
+const engineBytes = hasGpu().then((has) => (has ? 7.2e6 : 3.8e6))
 
 const tell = (told: TabEvent): void => postMessage(told)
 globalThis.RTCPeerConnection = peerConnections((line) =>
@@ -59,7 +60,7 @@ async function find(ticket: string, identity: Uint8Array): Promise<void> {
   const { genesis } = found
   const { name, frozen } = genesis
   const base = frozen === undefined ? null : { bytes: frozen.bytes, isKept: await isKept(frozen) }
-  const bytes = bytesToLoad(genesis) + engineBytes + (base === null || base.isKept ? 0 : base.bytes)
+  const bytes = bytesToLoad(genesis) + (await engineBytes) + (base === null || base.isKept ? 0 : base.bytes)
   const run = runIdOf(genesis, sha256)
   const { layout } = modelIn(genesis)
   const writes = isOfLanguage(genesis.run.model)

@@ -1,12 +1,14 @@
 // Replaces onnxruntime-node with onnxruntime-web, so that the compiled engine runs unchanged.
 import type * as ort from 'onnxruntime-web'
+import { hasGpu } from '../engine/has-gpu.js'
 import { threads } from '../engine/limits.js'
 import { rest, workerData } from './own-thread.js'
 import { basename } from './path.js'
 
 /** The build with GPU support is twice as large to download. */
-const runtime: typeof ort =
-  'gpu' in navigator ? await import('onnxruntime-web/webgpu') : await import('onnxruntime-web/wasm')
+const runtime: typeof ort = (await hasGpu())
+  ? await import('onnxruntime-web/webgpu')
+  : await import('onnxruntime-web/wasm')
 
 // The WebAssembly files are next to this program.
 runtime.env.wasm.wasmPaths = new URL('./', import.meta.url).href
