@@ -1,9 +1,9 @@
 // Who may stop a run on all machines, and who passes the order on.
 import assert from 'node:assert/strict'
 import { peerId } from '../../../src/base/ids.js'
-import { apartMs } from '../../../src/protocol/core/deadlines.js'
+import { apartMs, leaseMs } from '../../../src/protocol/core/deadlines.js'
 import { three } from './ballots.js'
-import { elected, founder, join, other, third, voter } from './driven.js'
+import { acknowledge, elect, elected, founder, join, other, pulse, third, voter } from './driven.js'
 
 const order = { type: 'stop-run', by: 'other' } as const
 
@@ -50,4 +50,20 @@ describe('A peer that is resumed with a time limit and finds no leader', () => {
 
   it('trains only until the time limit', () =>
     assert.deepEqual([2 * apartMs, apartMs].map(roundsBegun), [1, 0]))
+})
+
+describe('A leader that is resumed with a higher limit than the one that its run has reached', () => {
+  for (const [when, lateMs] of [
+    ['at once', 0],
+    ['after its lease has run out', leaseMs + 1],
+  ] as const)
+    it(`goes on if the voters confirm its first entry ${when}`, () => {
+      const driven = voter(founder, three)
+      const [setup, requestedStop] = [{ ...driven.setup, stop: { steps: 0 } }, { steps: 100 }]
+      driven.state = { ...driven.state, setup, requestedStop }
+      elect(driven, other, third).at += lateMs
+      acknowledge(driven, other, third)
+      driven.from(other, pulse(driven, other)).timer('heartbeat')
+      assert.deepEqual([driven.lead.proposed.finished, driven.lead.proposed.stop], [null, requestedStop])
+    })
 })

@@ -52,7 +52,7 @@ import { addIdleWorker, assignAhead, assignIfDue } from './scheduling/assigning.
 import { noBroadcast } from './scheduling/broadcasting.js'
 import { warnOfBufferSizeMismatch } from './scheduling/cycle-warning.js'
 import { assignmentTime } from './scheduling/round-times.js'
-import { applyRequestedStopRule, setTimeLimit, stopIfDue } from './stop.js'
+import { setTimeLimit, stopIfDue } from './stop.js'
 import { noWatch } from './watching.js'
 
 /** Starts to lead. Committing the first entry, a no-op, also commits everything left from earlier terms. */
@@ -144,7 +144,6 @@ export function advanceCommit(ctx: StepContext): void {
   publishEntries(ctx, entries)
   for (const entry of entries) commit(ctx, entry)
   transferIfReplaced(ctx)
-  applyRequestedStopRule(ctx)
   stopIfDue(ctx)
   assignIfDue(ctx)
 }

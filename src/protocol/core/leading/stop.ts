@@ -21,6 +21,7 @@ import { isInOvertime } from './scheduling/waiting.js'
 
 /** Ends the run if one of its limits is reached. */
 export function stopIfDue(ctx: StepContext): void {
+  applyRequestedStopRule(ctx)
   const { lead, setup } = ctx.state
   if (lead === null || !mayPropose(ctx)) return
   // An earlier leader ended the run, but was lost before the summary. Each new term needs its own `finish` entry.
@@ -94,7 +95,7 @@ const isInForce = (ctx: StepContext, stop: StopConfig): boolean =>
   canonicalJson(currentStopRule(ctx)) === canonicalJson(stop)
 
 /** Proposes the stop rule that the leader's own user has requested, before the old rule can end the run. */
-export function applyRequestedStopRule(ctx: StepContext): void {
+function applyRequestedStopRule(ctx: StepContext): void {
   const { requestedStop } = ctx.state
   if (requestedStop === null || !mayPropose(ctx)) return
   change(ctx, { requestedStop: null })
