@@ -228,7 +228,9 @@ export class SimulatedSwarm {
   /** Requests a stop rule as the user of one peer. */
   ask(name: string, requestedStop: StopConfig): void {
     const { memory } = this.peer(name)
-    if (memory !== null) memory.driver.state = { ...memory.driver.state, requestedStop }
+    if (memory === null) return
+    const { state } = memory.driver
+    memory.driver.state = { ...state, requestedStop, setup: { ...state.setup, requestedStop } }
   }
 
   /** Delivers a made-up message, as if a hostile or faulty peer had sent it. */

@@ -152,6 +152,29 @@ describe('The stop rule of a run', () => {
     assert.equal(swarm.of('run-finished').at(-1)?.versions, versions)
   })
 
+  for (const [first, second, third] of [
+    ['alice', 'bob', 'carol'],
+    ['bob', 'alice', 'carol'],
+    ['carol', 'bob', 'alice'],
+  ])
+    it(`is the one that ${first} continues a finished run with, if the others follow without one`, async () => {
+      const swarm = await started()
+      await swarm.run(180_000)
+      const more = { versions: 3 * versions }
+      for (const name of swarm.peers.keys()) swarm.crash(name)
+      swarm.start(first)
+      await swarm.runUntil(() => swarm.peer(first).memory !== null)
+      swarm.ask(first, more)
+      swarm.start(second)
+      await swarm.runUntil(() => swarm.invariants.ledger.version > versions)
+      swarm.start(third)
+      await swarm.run(swarm.clock.now + 180_000)
+      assert.deepEqual(
+        swarm.of('run-finished').map((summary) => summary.versions),
+        [versions, more.versions],
+      )
+    })
+
   it('can be changed by any replica, but not by a plain worker', async () => {
     const swarm = await started()
     swarm.ask('dave', { versions: 1 })

@@ -104,11 +104,12 @@ function applyRequestedStopRule(ctx: StepContext): void {
 
 /**
  * Asks the leader for the stop rule that this replica's user has requested, with every heartbeat until it is in force.
+ * A replica that was resumed without one accepts the leader's, with which another user may have continued the run.
  */
 export function requestStopRule(ctx: StepContext): void {
-  const { requestedStop, replica } = ctx.state
+  const { requestedStop, replica, setup } = ctx.state
   if (requestedStop === null || replica === null) return
-  if (isInForce(ctx, requestedStop)) change(ctx, { requestedStop: null })
+  if (setup.requestedStop === undefined || isInForce(ctx, requestedStop)) change(ctx, { requestedStop: null })
   else sendToLeader(ctx, { type: 'ask-limit', stop: requestedStop })
 }
 
@@ -126,11 +127,13 @@ export function dropRequestedStopRule(ctx: StepContext): void {
  * everyone.
  */
 export function onAskLimit(ctx: StepContext, from: PeerId, { stop }: AskLimit): void {
-  const { lead } = ctx.state
-  if (lead === null || !mayPropose(ctx)) return
+  const { lead, setup } = ctx.state
+  if (lead === null) return
   if (lead.proposed.members.get(from)?.replica !== true)
     return refuse(ctx, 'stop rule', nameOf(ctx, from), 'it is not a replica')
-  changeRule(ctx, stop)
+  if (mayPropose(ctx)) changeRule(ctx, stop)
+  // A new leader would end a resumed run under the old rule before the request is repeated.
+  else if (!lead.ready && setup.requestedStop === undefined) change(ctx, { requestedStop: stop })
 }
 
 function changeRule(ctx: StepContext, stop: StopConfig): void {
