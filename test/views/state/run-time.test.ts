@@ -37,6 +37,29 @@ describe('The time for which a run has trained', () => {
     assert.equal(runMs(records.toSpliced(4, 0, assigned(15.1)).reduce(stretchesAfter, noStretches)), 13_000)
   })
 
+  it('does not depend on the order in which the records of its leaders arrive', () => {
+    const term = (second: number, term: number, reason: string) => [
+      at(second - 0.01, 'anser', { type: 'assigned' } as never),
+      leads(second, term, reason),
+      ...[2, 5].map((later) => ({ ...applied(second + later, term, 'anser'), term })),
+    ]
+    const [first, second, third] = [
+      term(1, 1, 'it founded the run'),
+      term(20, 2, 'there was no leader'),
+      term(30, 3, 'branta, the leader of term 2, was unreachable'),
+    ]
+    for (const order of [
+      [first, second, third],
+      [first, third, second],
+      [second, first, third],
+      [second, third, first],
+      [third, first, second],
+      [third, second, first],
+    ])
+      for (const read of [order, [...order, ...order]])
+        assert.equal(runMs(read.flat().reduce(stretchesAfter, noStretches)), 5_000 + 15_000)
+  })
+
   it('is the same in a report', () => {
     const times = withoutStops(records).map(timeOf)
     assert.equal(times[6] - times[1], 13_000)
