@@ -1,6 +1,6 @@
 // Creates a test bed for every test of a group. If that is not possible, the tests are skipped with the
 // reason.
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Bed } from './bed.js'
@@ -51,6 +51,15 @@ export function onBed(): () => Bed {
   return () => bed as Bed
 }
 
+/** The changes of a run's members, and its last events, which show where a test that timed out was waiting. */
+function storyIn(events: string): string {
+  const lines = readFileSync(events, 'utf8').split('\n')
+  const changes = lines.filter((line) =>
+    /"type":"(leader|voters|joined|left|warning|peer-finished)"/.test(line),
+  )
+  return [...changes.slice(-100), '...', ...lines.slice(-30)].map((line) => line.slice(0, 300)).join('\n')
+}
+
 /**
  * Creates an empty folder for every test of a group, and removes it afterwards. Call this in a `describe`.
  */
@@ -59,7 +68,11 @@ export function ownFolder(): () => string {
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'skein-bed-'))
   })
-  afterEach(() => rmSync(folder, { recursive: true, force: true }))
+  afterEach(function () {
+    if (this.currentTest?.isFailed())
+      for (const events of globSync(join(folder, 'runs/*/events.jsonl'))) console.log(storyIn(events))
+    rmSync(folder, { recursive: true, force: true })
+  })
   return () => folder
 }
 
