@@ -145,16 +145,11 @@ describe('The engine of a tab', () => {
       await trainsAsNode(await browser.newPage(), '127.0.0.1', 'auto', 'llama', 'adamw', adapted, family)
     })
 
-  for (const bits of [16, 8, 4] as const)
-    it(`gets them for adapters over a base in ${bits} bits`, async () =>
-      trainsAsNode(
-        await browser.newPage(),
-        'friend.test',
-        'auto',
-        'llama',
-        'adamw',
-        await adaptersOver(bits),
-      ))
+  // Only the first host gets shared memory.
+  for (const host of ['127.0.0.1', 'friend.test'])
+    for (const bits of [16, 8, 4] as const)
+      it(`gets them for adapters over a base in ${bits} bits, with a page from ${host}`, async () =>
+        trainsAsNode(await browser.newPage(), host, 'auto', 'llama', 'adamw', await adaptersOver(bits)))
 
   describe('on a GPU, which is emulated here', () => {
     let withGpu: Browser
