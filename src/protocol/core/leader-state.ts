@@ -195,6 +195,8 @@ export interface SharingRecord {
   readonly dissenters: readonly (readonly PeerId[])[]
   /** What carried the gradients in the latest of them. */
   readonly by?: TeamChoice['by']
+  /** The most steps of a member when a round last broke off, after which one may have restarted with older moments. */
+  readonly brokeAt?: number
   /** The latest break from sharing. */
   readonly pause?: {
     readonly reason: StepChoice

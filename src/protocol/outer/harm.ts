@@ -117,6 +117,13 @@ export const hasEqualNorms = ({ compression, inner }: RunConfig): boolean =>
   compression.codec !== 'topk' && inner.beta2 <= 0.95
 
 /**
+ * Whether so many steps without interruption make a member's moments like those of the teammate with the most. AdamW
+ * remembers a run's first gradients, which are far larger than later ones, so missed steps show for hundreds more.
+ */
+export const hasCaughtUp = (steps: number, mostSteps: number): boolean =>
+  steps >= Math.min(1_000, 0.9 * mostSteps)
+
+/**
  * Whether an update is much longer or shorter than those of most other members, who had the same gradients. Unlike
  * `disagrees`, this also notices a fault in a team of two, where it holds for both.
  */

@@ -81,6 +81,28 @@ describe('Nobody is reported as faulty', () => {
     assert.equal(appliedSince(swarm, joinedAt).size, 4)
   })
 
+  for (const [what, seed] of Object.entries({ 'misses early steps': 2, 'restarts early in a run': 4 }))
+    it(`if the member of a team ${what}`, async () => {
+      const records = await new Trials().records(file, [
+        ...[
+          'run.recipe=auto',
+          `run.seed=${seed}`,
+          'run.startPeers=2',
+          'run.model.width=32',
+          'run.stop.steps=1000',
+        ],
+        'devices={ count: 2, secondsPerStep: [0.2], failures: { everyMinutes: 1, forSeconds: 30 } }',
+      ])
+      const inTeam = recordsOf(records, 'applied').map(({ parts }) =>
+        parts === undefined ? 'alone' : 'team',
+      )
+      assert.match(inTeam.join(), /team(,alone)+(,team){4}/)
+      assert.deepEqual(
+        recordsOf(records, 'warning').filter(({ message }) => message.includes('look corrupt')),
+        [],
+      )
+    })
+
   it('if unequal workers converge on one dataset without a validation set', () =>
     assertNoAlarm(
       ...[`run.data.corpus=${birds()}`, 'run.data.heldOut=0', 'run.recipe=auto', 'run.startPeers=3'],

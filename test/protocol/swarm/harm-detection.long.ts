@@ -9,6 +9,7 @@ import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { statusOf } from '../../../src/peer/status/status.js'
 import {
   failsProbe,
+  hasCaughtUp,
   hasOtherNorm,
   isOpposed,
   isWorthWaiting,
@@ -148,6 +149,11 @@ describe('Among members that have shared their steps', () => {
 
   it('no norm stands out by a small difference, after a few steps, or alone', () => {
     assert.deepEqual([outliers([1, 1.3]), outliers([1, 2], 7), outliers([1])], [[], [], []])
+  })
+
+  it("norms are compared from the start, but a latecomer's only after 1,000 steps or nine tenths of the most", () => {
+    assert.deepEqual([hasCaughtUp(0, 0), hasCaughtUp(90, 100), hasCaughtUp(1_000, 1e6)], [true, true, true])
+    assert.deepEqual([hasCaughtUp(89, 100), hasCaughtUp(999, 1e6)], [false, false])
   })
 })
 

@@ -3,14 +3,21 @@
 
 import type { PeerId } from '../../../../base/ids.js'
 import { mean } from '../../../../base/statistics.js'
-import { disagrees, hasEqualNorms, hasOtherNorm, hasStrayed, isWatched } from '../../../outer/harm.js'
+import {
+  disagrees,
+  hasCaughtUp,
+  hasEqualNorms,
+  hasOtherNorm,
+  hasStrayed,
+  isWatched,
+} from '../../../outer/harm.js'
 import { sharingBytes } from '../../../outer/memory.js'
 import type { Division, StepChoice } from '../../../recipe/shared-steps.js'
 import type { RunConfig } from '../../../swarmfile/run-schema.js'
 import type { SharingRecord } from '../../leader-state.js'
 import { nameOf } from '../../leading/raft/proposals.js'
 import { typicalOf } from '../../leading/scheduling/round-times.js'
-import { memberOf } from '../../ledger/ledger.js'
+import { type Member, memberOf } from '../../ledger/ledger.js'
 import { changeTimes, type StepContext, warn } from '../../step-context.js'
 import type { JudgedPart } from './judging.js'
 import { divisionOf, placeOf, reasonForPause } from './sharing.js'
@@ -29,8 +36,16 @@ export function reviewSharedRound(ctx: StepContext, team: readonly JudgedPart[])
   const cluster = placeOf(members[0], lead.proposed)
   const known = lead.times.sharing.get(cluster) ?? { exchangesMs: [], dissenters: [] }
   if (reasonForPause(lead, setup, cluster) !== null) return
+  const isIncomplete = parts.length < parts[0].round.sharing!.members.length
+  const isBroken = isIncomplete || parts.some(({ part }) => part.shared!.isBroken)
+  const mostSteps = Math.max(...members.map(({ steps }) => steps))
+  const brokeAt = isBroken ? mostSteps : (known.brokeAt ?? 0)
+  // A member that has missed steps because they were refused gets no time to catch up.
+  const isComparable = ({ steps, settled }: Member) =>
+    hasCaughtUp(Math.min(steps, mostSteps - brokeAt), mostSteps) ||
+    settled.some(({ outcome }) => outcome === 'refuse')
   const remember = (record: SharingRecord) =>
-    changeTimes(ctx, { sharing: lead.times.sharing.set(cluster, record) })
+    changeTimes(ctx, { sharing: lead.times.sharing.set(cluster, { ...record, brokeAt }) })
   const pauseFor = (
     reason: StepChoice,
     faulty: readonly PeerId[] = [],
@@ -45,15 +60,15 @@ export function reviewSharedRound(ctx: StepContext, team: readonly JudgedPart[])
     })
   }
   if (judgeMemory(ctx, cluster, parts, known).isLacking) return pauseFor('memory')
+  const alike = parts.filter((_, i) => isComparable(members[i]))
   const latest = isWatched(setup.run, setup.parameters)
-    ? [...dissentersIn(parts), ...outliersIn(parts, setup.run)]
+    ? [...dissentersIn(parts), ...outliersIn(alike, setup.run)]
     : []
   const dissenters = [...known.dissenters, latest].slice(-roundsJudged)
   const faulty = judgeFaults(ctx, cluster, corruptIn(team, parts), dissenters)
   if (faulty.length > 0) return pauseFor('corrupt', faulty)
   const division = divisionOf(members, setup)
   // Waiting in vain for a lost member, or for a group behind a firewall, says nothing about the next exchange.
-  const isIncomplete = parts.length < parts[0].round.sharing!.members.length
   if (division === null || isIncomplete || parts.some(({ part }) => part.shared!.isBlocked))
     return remember({ ...known, dissenters })
   const { isTooSlow, exchangesMs } = judgeSpeed(parts, known, division)
